@@ -15,6 +15,7 @@ REPLACEMENTS = [(kind, gb, logs) for kind, gb in (("sequencer", 5), ("sequencer"
 COMMANDS = {
     **{group: f"bench/run --quick --only {group}" for group in GROUPS},
     "machines": "bench/machines --rounds 5 --seconds 2",
+    "machines-idle": "bench/machines --idle 1000 --seconds 5",
     **{f"archive-{part}": f"bench/archive --quick --only {part}" for part in ("bulk", "latency")},
     **{f"overload-{part}": f"bench/overload --quick --only {part} --kind sequencer --kind raft --kind paxos"
        + " --plot overload.svg" * (part == "goodput") for part in ("goodput", "disk-goodput", "cpu-goodput", "disks", "firewall")},
@@ -29,7 +30,7 @@ OWN_FILES = {name: {command.split()[0], f"bench/{name}", f"bench/scenarios/{name
                     *(f"bench/{group}.cc" for group in EMBEDDED if name in EMBEDDED)} for name, command in COMMANDS.items()}
 
 # A cell names a figure as <MEASUREMENT:FIGURE:FIELD>. The field is "value", "reference" or "ratio".
-# The field "higher" or "lower" says which ratio is better, and gives the standing.
+# The field "higher" or "lower" says which ratio is better, and gives the standing. The field "excess" is the value less the reference.
 CELL = re.compile(r"<([^:<>]+):([^:<>]+):(\w+)>")
 ONE, MANY, LARGE = "100 B, 1 outstanding", "100 B, 1024 outstanding", "1 KiB, 1024 outstanding"
 LOG_EACH = "cluster-writers:cluster, 64 writers with a log each, 64 outstanding, 100 B"
@@ -56,7 +57,8 @@ AGAINST = "Measurement | Result | Reference | Ratio"
 TABLES = {
     "headlines": [
         "Measurement | Result | Standing",
-        *(f"{label} | <{figure}:ratio> times {other}'s | <{figure}:{better}>" for label, figure, other, better in (
+        *(f"{label} | <{figure}:ratio> times {other}'s" + f", or <{figure}:excess> more" * (figure == "machines:single p50")
+          + f" | <{figure}:{better}>" for label, figure, other, better in (
             ("Throughput of one writer with 1,024 appends in flight", f"cluster-speed:{MANY}, append rate", "etcd", "higher"),
             ("Throughput of 64 writers that share a client, with one append in flight each",
              "cluster-writers:default, append rate", "etcd", "higher"),
@@ -103,8 +105,11 @@ TABLES = {
         *(f"{label} | " + compared("machines:" + figure) for label, figure in (
             ("100 B, 1,024 in flight | Commands", "pipelined rate"), ("The same | p99 latency", "pipelined p99"),
             ("100 B, 64 threads | Commands", "threads rate"), ("4 KiB, 1,024 in flight | Commands", "large rate"),
-            ("100 B, one in flight | Median latency", "single p50"),
-            ("20 commands a second | CPU time of all members, per command", "quiet CPU")))],
+            ("100 B, one in flight | Median latency", "single p50"), ("20 commands a second | Median latency", "quiet p50"),
+            ("The same | CPU time of all members, per command", "quiet CPU")))],
+    "idle-machines": [
+        "Threads of a member | Its wake-ups | CPU time of all three, of one core",
+        " | ".join(f"<machines-idle:{name}:value>" for name in ("threads of a member", "wake-ups of a member", "CPU of all members"))],
     "readers": [
         "Load | Median delivery | etcd | Ratio | Nodes' CPU, of a core | etcd | Ratio",
         *(f"{label} | {compared(group + ':delivery p50')} | {compared(group + ':CPU')}" for label, group in (
@@ -237,6 +242,8 @@ def tables(figure: Callable[[str, str], Any]) -> dict[str, str]:
         found = figure(match[1], match[2])
         if match[3] in ("higher", "lower"):
             return standing(found["ratio"], match[3])
+        if match[3] == "excess":
+            return show(found["value"] - found["reference"], found["unit"])
         return show(found[match[3]], "" if match[3] == "ratio" else found["unit"])
 
     return {name: "\n".join([f"| {head} |", "|---" * len(head.split("|")) + "|", *(f"| {CELL.sub(cell, row)} |" for row in rows)])

@@ -194,6 +194,7 @@ vlog_test(control
   DEPS vlog_archive vlog_harness)
 vlog_test(placement SOURCES scenario/operator_pairs_test.cc scenario/placement_test.cc DEPS vlog_backup vlog_harness)
 vlog_test(rest SOURCES scenario/rest_test.cc DEPS vlog_harness)
+vlog_test(idle SOURCES scenario/idle_test.cc DEPS vlog_embedded vlog_harness)
 vlog_test(swaps SOURCES scenario/swaps_test.cc DEPS vlog_backup vlog_sim vlog_testing)
 vlog_test(size SOURCES scenario/long_chain_test.cc scenario/long_work_test.cc DEPS vlog_archive vlog_backup vlog_harness)
 vlog_test(protocols SOURCES scenario/protocols_test.cc DEPS vlog_lab vlog_loglet_suite)

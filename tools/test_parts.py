@@ -34,7 +34,7 @@ CI = [
     Part("components", "RPC, the metastore, nodes, clusters, consumers, workflows and tools in C++",
          targets="fuzz-seeded", tests="fuzz",
          programs="rpc env real_system metastore electing node cluster detector reading overload damage consume flow "
-                  "tools control placement rest swaps protocols size"),
+                  "tools control placement rest idle swaps protocols size"),
     Part("simulation", "20 seeds of each built-in simulation, and one of each example scenario",
          targets="vlog-sim buggy-machine",
          tests="simulation swaps-of-kinds scenario-files lasting-faults experiments machines"),

@@ -2,6 +2,7 @@
 //
 // A driver is started with ID DIRECTORY SIZE PORT PORT PORT, and answers each line of its input:
 //   state 0 0          with whether it leads (-1: unknown), and the count and hash of its commands
+//   open N 0           with the same, after it has opened N idle state machines
 //   MODE N SECONDS     with the commands, the seconds, and p50 and p99 in microseconds
 // The modes are `async` for N in flight, `threads` for N callers, and `paced` for N a second.
 #ifndef VLOG_BENCH_MACHINE_DRIVER_H_
@@ -66,6 +67,7 @@ struct Library {
   // It returns, or calls back, once the command is applied in this process.
   std::function<void(std::string_view)> call;
   std::function<void(std::string_view, Applied)> start;
+  std::function<void(int)> open = [](int) { Fail("this driver has only one state machine"); };
 };
 
 inline float MicrosSince(Clock::time_point since) {
@@ -136,6 +138,7 @@ inline std::vector<float> Callers(const Library& library, const std::string& mod
     const Clock::time_point began = Clock::now();
     const Clock::time_point end = began + seconds * second;
     std::vector<float> all;
+    if (mode == "open") library.open(number);
     if (mode == "async") all = Pipeline(library, command, number, end);
     if (mode == "threads") all = Callers(library, command, number, {}, end);
     if (mode == "paced") all = Callers(library, command, 1, second / number, end);

@@ -1,4 +1,6 @@
 // VirtualLog's driver for bench/machines: an embedded member with the default settings.
+#include <deque>
+
 #include "machine/driver.h"
 #include "member/member.h"
 
@@ -43,7 +45,16 @@ void Run(const Setup& setup) {
                                applied();
                              });
   };
-  Serve(setup, counter.tally, {[] { return -1; }, call, start});
+  std::deque<Counter> idle;
+  std::vector<std::unique_ptr<smr::BlockingReplica>> replicas;
+  const auto open = [&](int count) {
+    while (count-- > 0) {
+      auto opened = (*member)->OpenReplica("idle-" + std::to_string(count), idle.emplace_back());
+      Check(opened.status());
+      replicas.push_back(*std::move(opened));
+    }
+  };
+  Serve(setup, counter.tally, {[] { return -1; }, call, start, open});
 }
 
 }  // namespace

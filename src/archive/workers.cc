@@ -1,5 +1,7 @@
 #include "archive/workers.h"
 
+#include "env/start_threads.h"
+
 namespace vlog::archive {
 
 Task<Status> Workers::Wait(Instant deadline) {
@@ -17,7 +19,8 @@ Task<StatusOr<size_t>> Workers::Take(Instant deadline) {
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
   if (idle_.empty()) {
-    workers_.push_back(env_.NewWorker());
+    const Status started = env::StartThreads([this] { workers_.push_back(env_.NewWorker()); });
+    VLOG_CO_RETURN_IF_ERROR(started);
     if (begin_ != nullptr) workers_.back()->Start(begin_, [] {});
     co_return workers_.size() - 1;
   }

@@ -7,10 +7,11 @@ namespace vlog::client {
 
 StatusOr<std::unique_ptr<BlockingLog>> BlockingLog::Open(const std::string& nodes,
                                                          BlockingOptions options) {
-  auto loop = std::make_shared<blocking::StoreLoop>(NewHome(nodes, options), options.patience);
-  StatusOr<blocking::LogSession*> session = loop->Open({{options.log, options.create}});
-  VLOG_RETURN_IF_ERROR(session);
-  return std::make_unique<BlockingLog>(std::move(loop), *session, /*owns_store=*/true);
+  auto opened = blocking::OpenLoop(NewHome(nodes, options), options.patience,
+                                   {{options.log, options.create}});
+  VLOG_RETURN_IF_ERROR(opened);
+  return std::make_unique<BlockingLog>(std::move(opened->loop), opened->session,
+                                       /*owns_store=*/true);
 }
 
 }  // namespace vlog::client

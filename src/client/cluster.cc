@@ -62,8 +62,9 @@ Task<StatusOr<std::unique_ptr<Cluster>>> Cluster::Connect(boost::asio::any_io_ex
   StatusOr<std::shared_ptr<env::Security>> security =
       SecurityOf(options.credentials ? *options.credentials : CredentialsOfEnvironment());
   VLOG_CO_RETURN_IF_ERROR(security);
-  std::shared_ptr<env::Env> env =
-      env::NewRealEnv(std::move(executor), kNoDisk, *std::move(security));
+  auto started = env::StartRealEnv(std::move(executor), kNoDisk, *std::move(security));
+  VLOG_CO_RETURN_IF_ERROR(started);
+  std::shared_ptr<env::Env> env = *std::move(started);
   co_return co_await ConnectOn(std::move(env), std::move(options));
 }
 

@@ -12,7 +12,9 @@ Task<StatusOr<virtuallog::LogStore*>> ClusterHome::Open(boost::asio::any_io_exec
   StatusOr<std::shared_ptr<env::Security>> security =
       SecurityOf(options_.credentials.value_or(CredentialsOfEnvironment()));
   VLOG_CO_RETURN_IF_ERROR(security);
-  env_ = env::NewRealEnv(executor, "/nonexistent", *std::move(security));
+  auto env = env::StartRealEnv(executor, "/nonexistent", *std::move(security));
+  VLOG_CO_RETURN_IF_ERROR(env);
+  env_ = *std::move(env);
   env_->network().real()->Share(pipes_);
   async::Scheduler& scheduler = env_->scheduler();
   if (options_.patience && *options_.patience < std::chrono::hours(24 * 365)) {

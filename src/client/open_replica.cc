@@ -9,10 +9,10 @@ StatusOr<std::unique_ptr<smr::BlockingReplica>> OpenReplica(const std::string& n
                                                             smr::Machine& machine,
                                                             BlockingOptions options,
                                                             smr::ReplicaOptions replica) {
-  auto loop = std::make_shared<blocking::StoreLoop>(NewHome(nodes, options), std::nullopt);
-  StatusOr<blocking::LogSession*> session = loop->Open({{options.log, options.create}});
-  VLOG_RETURN_IF_ERROR(session);
-  return smr::BlockingReplica::Start(std::move(loop), *session, machine, replica);
+  auto opened =
+      blocking::OpenLoop(NewHome(nodes, options), std::nullopt, {{options.log, options.create}});
+  VLOG_RETURN_IF_ERROR(opened);
+  return smr::BlockingReplica::Start(std::move(opened->loop), opened->session, machine, replica);
 }
 
 }  // namespace vlog::client

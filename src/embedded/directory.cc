@@ -53,8 +53,10 @@ Task<StatusOr<std::unique_ptr<Directory>>> Directory::Open(boost::asio::any_io_e
         absl::StrCat("a segment size of ", options.journal.segment_bytes,
                      " bytes is below the minimum of ", kMinSegmentBytes));
   }
-  std::shared_ptr<env::Env> env = env::NewRealEnv(std::move(executor), std::move(path));
-  co_return co_await OpenOn(env, options);
+  auto env = env::StartRealEnv(std::move(executor), std::move(path));
+  VLOG_CO_RETURN_IF_ERROR(env);
+  const std::shared_ptr<env::Env> shared = *std::move(env);
+  co_return co_await OpenOn(shared, options);
 }
 
 Task<StatusOr<std::unique_ptr<Directory>>> Directory::Open(boost::asio::any_io_executor executor,

@@ -6,10 +6,9 @@
 namespace vlog::embedded {
 
 StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& directory, BlockingOptions options) {
-  auto loop = std::make_shared<blocking::StoreLoop>(NewHome(directory, options), options.patience);
-  StatusOr<blocking::LogSession*> opened = loop->Open(std::nullopt);
+  auto opened = blocking::OpenLoop(NewHome(directory, options), options.patience, std::nullopt);
   VLOG_RETURN_IF_ERROR(opened);
-  return std::make_unique<Store>(std::move(loop));
+  return std::make_unique<Store>(std::move(opened->loop));
 }
 
 }  // namespace vlog::embedded

@@ -12,6 +12,7 @@
 #include "client/rehome.h"
 #include "env/real/real_env.h"
 #include "env/real/real_network.h"
+#include "env/start_threads.h"
 #include "member/config.h"
 #include "member/node_run.h"
 
@@ -31,12 +32,17 @@ class NodeThread {
   // Returns when it listens. `on_failure` runs on its thread.
   Status Start(const server::LoadedConfig& loaded, const MemberOptions& options,
                std::function<void(Status)> on_failure) {
+    const Status runs = env::StartThreads([this] { loop_ = std::make_unique<env::LoopThread>(); });
+    VLOG_RETURN_IF_ERROR(runs);
     std::future<Status> started = started_.get_future();
-    loop_.Post([this, &loaded, &options, on_failure = std::move(on_failure)]() mutable {
-      run_ = std::make_unique<NodeRun>(loop_.executor(), loaded, options.engine_driver,
-                                       options.archive_driver);
+    loop_->Post([this, &loaded, &options, on_failure = std::move(on_failure)]() mutable {
+      const Status made = env::StartThreads([&] {
+        run_ = std::make_unique<NodeRun>(loop_->executor(), loaded, options.engine_driver,
+                                         options.archive_driver);
+      });
+      if (!made.ok()) return started_.set_value(made);
       run_->network().real()->Share(pipes_);
-      async::SpawnRoot(loop_.executor(), Main(std::move(on_failure)));
+      async::SpawnRoot(loop_->executor(), Main(std::move(on_failure)));
     });
     return started.get();
   }
@@ -46,7 +52,7 @@ class NodeThread {
   // An error if the node has failed.
   StatusOr<server::NodeStatus> status() {
     std::promise<StatusOr<server::NodeStatus>> promise;
-    loop_.Post([&] {
+    loop_->Post([&] {
       if (run_->node() == nullptr) return promise.set_value(Annotate(result_, "the node"));
       promise.set_value(run_->node()->status());
     });
@@ -55,12 +61,12 @@ class NodeThread {
 
   Status Stop(Instant deadline = Instant::Max()) {
     if (run_ == nullptr) return result_;
-    loop_.Post([this, deadline] { run_->RequestStop(deadline); });
+    loop_->Post([this, deadline] { run_->RequestStop(deadline); });
     ended_.wait();
     // Sockets to unresponsive peers linger. If that would be too late, the destructor waits for
     // them.
     if (run_->scheduler().Now() + env::kCloseLinger > deadline) return result_;
-    loop_.Join();
+    loop_->Join();
     run_->log().Flush();
     run_.reset();
     return result_;
@@ -76,7 +82,7 @@ class NodeThread {
   }
 
   const std::shared_ptr<env::MemoryPipes> pipes_ = std::make_shared<env::MemoryPipes>();
-  env::LoopThread loop_;
+  std::unique_ptr<env::LoopThread> loop_;
   std::unique_ptr<NodeRun> run_;
   std::promise<Status> started_;
   std::promise<void> ending_;
@@ -97,7 +103,9 @@ class MemberHome final : public blocking::StoreHome {
     VLOG_CO_RETURN_IF_ERROR(done);
     StatusOr<std::shared_ptr<env::Security>> security = client::SecurityOf(credentials());
     VLOG_CO_RETURN_IF_ERROR(security);
-    env_ = env::NewRealEnv(executor, options_.directory, *std::move(security));
+    auto env = env::StartRealEnv(executor, options_.directory, *std::move(security));
+    VLOG_CO_RETURN_IF_ERROR(env);
+    env_ = *std::move(env);
     began_ = env_->scheduler().Now();
     done = co_await PrepareDirectory();
     VLOG_CO_RETURN_IF_ERROR(done);

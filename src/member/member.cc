@@ -19,10 +19,9 @@ StatusOr<client::Notes> Operate(blocking::StoreLoop* loop, blocking::Op op, Chan
 }  // namespace
 
 StatusOr<std::unique_ptr<Member>> Member::Start(const MemberOptions& options) {
-  auto loop = std::make_shared<blocking::StoreLoop>(member::NewHome(options), options.patience);
-  StatusOr<blocking::LogSession*> opened = loop->Open(std::nullopt);
+  auto opened = blocking::OpenLoop(member::NewHome(options), options.patience, std::nullopt);
   VLOG_RETURN_IF_ERROR(opened);
-  return std::make_unique<Member>(std::move(loop));
+  return std::make_unique<Member>(std::move(opened->loop));
 }
 
 Status Member::Wait() {

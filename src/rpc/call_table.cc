@@ -118,14 +118,9 @@ void CallTable::CancelAll(const Status& why) {
 
 void CallTable::Arm() {
   // Deadlines mostly come in order: the timer that is set is early enough, and sets the next.
-  if (deadlines_.empty() || deadlines_.begin()->first >= armed_) return;
-  armed_ = deadlines_.begin()->first;
-  scheduler_.StartTimer(armed_ + postponed_, [weak = weak_from_this(), at = armed_] {
-    std::shared_ptr<CallTable> self = weak.lock();
-    if (self == nullptr || self->armed_ != at) return;  // an earlier one took its place
-    self->armed_ = Instant::Max();
-    self->Expire();
-  });
+  if (deadlines_.empty() || deadlines_.begin()->first == Instant::Max()) return;
+  const Instant first = deadlines_.begin()->first + postponed_;
+  if (first < expiry_.due()) expiry_.Set(scheduler_, first, weak_from_this(), &CallTable::Expire);
 }
 
 bool CallTable::Extend(uint64_t id, Entry& entry) {

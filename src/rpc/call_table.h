@@ -8,7 +8,7 @@
 #include <set>
 #include <utility>
 
-#include "async/scheduler.h"
+#include "async/timer.h"
 #include "rpc/channel.h"
 #include "rpc/link_progress.h"
 
@@ -79,7 +79,7 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
   // Deadlines are stored as of a clock that is behind by this much.
   Duration postponed_{0};
   size_t bytes_ = 0;
-  Instant armed_ = Instant::Max();
+  async::Timer expiry_;
   std::function<Movement()> movement_;
   std::function<void(uint64_t)> expired_;
   std::pair<uint64_t, Instant> answered_;  // the last reply

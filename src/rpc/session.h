@@ -10,6 +10,7 @@
 #include <string>
 
 #include "async/task.h"
+#include "async/timer.h"
 #include "env/env.h"
 #include "env/network.h"
 #include "rpc/cluster_match.h"
@@ -196,6 +197,7 @@ class Session : public Stream::Carrier, public std::enable_shared_from_this<Sess
   std::function<void()> silent_;
   Duration rest_{0};  // between the server's pings while the connection rests
   Instant tick_at_;
+  async::Timer tick_;
   Instant written_at_;
   Instant awake_until_;
   Instant verify_by_ = Instant::Max();  // the connection ends unless something arrives by then

@@ -220,10 +220,7 @@ void Session::Heard() {
 
 void Session::ArmTick() {
   tick_at_ = NextTick();
-  env_.scheduler().StartTimer(tick_at_, [weak = weak_from_this(), at = tick_at_] {
-    std::shared_ptr<Session> self = weak.lock();
-    if (self != nullptr && self->tick_at_ == at) self->Tick();
-  });
+  tick_.Set(env_.scheduler(), tick_at_, weak_from_this(), &Session::Tick);
 }
 
 void Session::Tick() {

@@ -87,11 +87,14 @@ void Session::TakeRest(Duration interval) {
 Duration Session::RestingInterval() const { return options_.server ? rest_ : kLongestRest; }
 
 Instant Session::NextTick() const {
-  const Instant usual = env_.scheduler().Now() + options_.keep_alive.ping_every;
-  if (verify_by_ > env_.scheduler().Now() && verify_by_ < usual) return verify_by_;
+  const Instant now = env_.scheduler().Now();
+  const Duration every = options_.keep_alive.ping_every;
+  // The pings to thousands of busy clients must not leave in one burst.
+  const bool of_client = options_.server && peer_->node == NodeId();
+  const Instant usual = of_client ? now + every : async::NextPeriod(now, self_.node, every);
+  if (verify_by_ > now && verify_by_ < usual) return verify_by_;
   if (!options_.server || !rests() || frame_since_ || stuck_checks_ > 0) return usual;
-  const Duration due = std::max(written_at_ + rest_, env_.scheduler().Now()).since_start();
-  return Instant((due / kRestGrid + 1) * kRestGrid);
+  return async::TickAfter(std::max(written_at_ + rest_, now), self_.node, kRestGrid);
 }
 
 void Session::Carry(uint64_t id, const Message& message, bool /*catches_up*/) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "async/timer.h"
 #include "server/health_wire.h"
 
 namespace vlog::server {
@@ -10,7 +11,9 @@ namespace {
 
 using virtuallog::Liveness;
 
-constexpr Duration kLook = std::chrono::milliseconds(25);
+constexpr Duration kShortestLook = std::chrono::milliseconds(5);
+// The wait for further witnesses, once enough have answered.
+constexpr Duration kLateWitness = std::chrono::milliseconds(25);
 // A witness that is well answers in much less; a fail-over waits for this at most.
 constexpr Duration kTestimony = std::chrono::milliseconds(100);
 
@@ -50,7 +53,7 @@ ConnectionHealth::ConnectionHealth(env::Env& env, rpc::Peers& peers, SuspicionBo
 
 ConnectionHealth::~ConnectionHealth() {
   peers_.health().OnChange(nullptr);
-  if (look_) env_.scheduler().CancelTimer(*look_);
+  env_.scheduler().CancelTimer(look_);
 }
 
 Liveness ConnectionHealth::Of(const loglets::NodeLife& life) {
@@ -94,19 +97,31 @@ Task<Status> ConnectionHealth::AwaitChange(Instant deadline) {
 }
 
 void ConnectionHealth::LookSoon() {
-  if (look_) return;
-  look_ = env_.scheduler().StartTimer(env_.scheduler().Now() + kLook, [this] {
-    look_.reset();
-    for (auto& [node, noted] : noted_) {
-      Note(node);
-      if (ImpairmentOf(node).empty()) {
-        impaired_.erase(node);
-      } else if (impaired_.insert(node).second) {
-        changed_.NotifyAll();
-      }
+  const Instant now = env_.scheduler().Now();
+  Instant next = async::TickAfter(now, peers_.identity().node);
+  for (const auto& [node, noted] : noted_) {
+    if (std::get<Liveness>(noted) != Liveness::kAlive) continue;
+    const Instant heard = std::max(peers_.health().Of(node).last_heard, began_);
+    const Instant silent = heard + peers_.health().detector().SilenceBound(node, now) + Duration(1);
+    next = std::min(next, std::max(silent, now + kShortestLook));
+  }
+  if (next >= look_at_) return;
+  look_at_ = next;
+  env_.scheduler().CancelTimer(look_);
+  look_ = env_.scheduler().StartTimer(next, [this] { Look(); });
+}
+
+void ConnectionHealth::Look() {
+  look_at_ = Instant::Max();
+  for (auto& [node, noted] : noted_) {
+    Note(node);
+    if (ImpairmentOf(node).empty()) {
+      impaired_.erase(node);
+    } else if (impaired_.insert(node).second) {
+      changed_.NotifyAll();
     }
-    if (waiting_ > 0) LookSoon();
-  });
+  }
+  if (waiting_ > 0) LookSoon();
 }
 
 Task<std::vector<virtuallog::Testimony>> ConnectionHealth::Ask(std::vector<NodeId> witnesses,
@@ -128,7 +143,7 @@ Task<std::vector<virtuallog::Testimony>> ConnectionHealth::Ask(std::vector<NodeI
   }
   while (hearing->waiting > 0) {
     if (hearing->testimonies.size() >= enough)
-      deadline = std::min(deadline, env_.scheduler().Now() + kLook);
+      deadline = std::min(deadline, env_.scheduler().Now() + kLateWitness);
     Status waited = co_await hearing->heard.Wait(deadline);
     if (!waited.ok()) break;
   }

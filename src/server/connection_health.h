@@ -46,8 +46,10 @@ class ConnectionHealth final : public virtuallog::NodeHealth {
   StatusOr<rpc::Message> Testify(const rpc::Request& request);
 
  private:
-  // Silence is no event: while anybody waits for a change, all nodes are looked at again and again.
+  // Silence is no event. While anybody waits for a change, all nodes are looked at on each tick,
+  // and when a silence reaches its bound.
   void LookSoon();
+  void Look();
   // Tells who waits if the node, whichever life it is in, fares otherwise than before.
   void Note(NodeId node);
   virtuallog::Liveness JudgeNow(const loglets::NodeLife& life) const;
@@ -59,7 +61,8 @@ class ConnectionHealth final : public virtuallog::NodeHealth {
   std::map<NodeId, Noted> noted_;  // of those that anybody asked about
   std::set<NodeId> impaired_;      // of the same
   size_t waiting_ = 0;
-  std::optional<async::TimerId> look_;
+  async::TimerId look_ = 0;
+  Instant look_at_ = Instant::Max();
   async::Event changed_;
 };
 

@@ -6,9 +6,11 @@
 namespace vlog::server {
 namespace {
 
-// The others hear of what the journal holds at once, and then no more often than this. So whatever
-// a copy of the disk forgets shows, but for what was written within this before the node died.
+// The others hear of what the journal holds within this time, and no more often. So whatever a copy
+// of the disk forgets shows, but for what was written within this before the node died.
 constexpr Duration kTellEvery = std::chrono::milliseconds(10);
+// A write's acknowledgements leave first.
+constexpr Duration kTellAfter = std::chrono::milliseconds(2);
 
 }  // namespace
 
@@ -45,6 +47,7 @@ Task<void> Node::TellReached() {
     Status waited;
     if (told == *reached_) {
       waited = co_await progress_.Wait();
+      if (waited.ok() && !stopping_) waited = co_await env_.scheduler().Sleep(kTellAfter);
     } else {
       told = *reached_;
       peers_->TellReached();

@@ -32,6 +32,7 @@ class BeatPacer {
   void Loaded() { sent_bytes_ = 0; }
 
   [[nodiscard]] bool in_flight() const { return phase_ == Phase::kInFlight; }
+  [[nodiscard]] bool idle() const { return phase_ == Phase::kSent && sent_.idle(); }
   [[nodiscard]] const Heartbeat& sent() const { return sent_; }
 
  private:

@@ -107,7 +107,8 @@ class StoredMachine : public Machine {
   // All that was applied since the last Commit() and these changed rows ("": the row is gone) in
   // one atomic write. Needs no sync: the log has it all.
   virtual Status Commit(const Rows& changed) = 0;
-  // Makes all Commits before the call durable. On a second thread, beside the other calls.
+  // Makes all Commits before the call durable. On a second thread, beside the other calls, if
+  // the store is durable.
   virtual Status Persist() = 0;
   // False: the store is empty after a restart, so snapshots must also bound the time of a replay.
   virtual bool has_durable_store() const { return true; }

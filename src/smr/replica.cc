@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "env/start_threads.h"
 #include "smr/image_pieces.h"
 #include "smr/replica_impl.h"
 
@@ -39,6 +40,7 @@ void Replica::Impl::Propose(RecordKind kind, std::string_view body, Done done) {
 }
 
 void Replica::Impl::AppendProposal(RecordKind kind, std::string_view body, Done done) {
+  Wake();
   SeqNo seq = appender->next_seq();
   proposals.Add(seq, body.size() + kRecordHeaderBytes, std::move(done));
   // Follow() keeps all this until the appender is closed; and two words need no allocation.
@@ -116,14 +118,19 @@ Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& l
     co_return absl::InvalidArgumentError(
         "a state machine needs a limits.record of at least 128KiB; raise it on all nodes");
   }
-  auto impl = std::make_shared<Impl>(log, machine, options);
+  std::shared_ptr<Impl> impl;
+  Status threads = env::StartThreads([&] { impl = std::make_shared<Impl>(log, machine, options); });
+  VLOG_CO_RETURN_IF_ERROR(threads);
   async::TaskGroup beside(impl->scheduler);
   if (!impl->reads_only()) beside.Spawn(Impl::CheckClockAtStart(impl));
   StatusOr<Lsn> tail = co_await log.CheckTail();
   co_await beside.Join();
   VLOG_CO_RETURN_IF_ERROR(tail);
-  std::unique_ptr<Replica> replica(new Replica(impl));
   impl->on_thread = std::move(on_thread);
+  if (impl->stored != nullptr)
+    threads = env::StartThreads([&] { impl->StartWorkers(log.env(), impl->stored->durable()); });
+  VLOG_CO_RETURN_IF_ERROR(threads);
+  std::unique_ptr<Replica> replica(new Replica(impl));
   impl->Begin(impl, *tail);
   Status ended;
   while (ended.ok() && !impl->ended() &&
@@ -205,6 +212,7 @@ Task<Status> Replica::Visit(absl::AnyInvocable<void()> visit) {
 
 void Replica::Activate() {
   impl_->snapshots.Activate();
+  impl_->Wake();
   impl_->WakeLater();
 }
 

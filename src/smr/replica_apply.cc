@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/cleanup/cleanup.h"
 #include "async/await_always.h"
 #include "smr/image_reader.h"
 
@@ -16,8 +17,6 @@ constexpr Duration kGather = std::chrono::milliseconds(2);
 constexpr size_t kTurnBytes = 1 << 20;
 // Own commands are applied from memory; only if their answers take longer the log is read.
 constexpr Duration kOwnAnswer = std::chrono::milliseconds(1);
-// Who waited for so long for more had all until then.
-constexpr Duration kWaited = std::chrono::milliseconds(1);
 
 // No entry will ever be read again.
 bool IsFinal(const Status& status) {
@@ -45,18 +44,12 @@ std::unique_ptr<virtuallog::Appender> Replica::Impl::NewAppender(bool for_images
 }
 
 void Replica::Impl::Begin(const Self& self, Lsn tail) {
-  if (stored != nullptr) {
-    worker = log.env().NewWorker();
-    persister = log.env().NewWorker();
-    if (on_thread) worker->Start(on_thread, [] {});
-    if (on_thread) persister->Start(on_thread, [] {});
-  }
   if (!reads_only()) {
     appender = NewAppender(/*for_images=*/false);
     images = NewAppender(/*for_images=*/true);
   }
   snapshots.lag().Idle(scheduler.Now());
-  if (!options.only_status) Pulse();
+  Pulse();
   log.Spawn(Follow(self, tail));
 }
 
@@ -67,11 +60,22 @@ Task<Status> Replica::Impl::FollowOnce(Self self, virtuallog::Reader* reader) {
     co_return absl::OkStatus();
   }
   self->caught_up = self->memory.empty() && !self->turning;
-  Instant began = self->scheduler.Now();
-  Status more = co_await reader->AwaitMore(began + kLook);
-  bool waited = self->caught_up && self->scheduler.Now() - began >= kWaited;
+  const Instant began = self->waits_since = self->scheduler.Now();
+  if (self->quiet && self->IsIdle()) self->sleeper = reader;
+  // A crash destroys the reader together with this coroutine.
+  const absl::Cleanup forget = [&self] { self->sleeper = nullptr; };
+  const Instant until = self->sleeper != nullptr ? self->NextUpkeep(began) : began + kLook;
+  Status more = co_await reader->AwaitMore(until);
+  self->sleeper = nullptr;
+  self->waits_since = Instant::Max();
+  const Instant now = self->scheduler.Now();
+  const bool waited = self->caught_up && now - began >= kWaited;
+  const bool idle = self->IsIdle();
   if (waited) self->held_all = self->clock.Now();
-  if (waited) self->snapshots.lag().Idle(began);
+  self->quiet = idle && now >= until && absl::IsDeadlineExceeded(more);
+  if (!self->quiet) self->Wake();
+  // Records that end an overdue wait may have been there for all of the delay.
+  if (waited) self->snapshots.lag().Idle(!idle ? began : more.ok() ? std::min(now, until) : now);
   self->caught_up = false;
   if (more.ok() && !self->ended()) co_return co_await ReadOn(self, reader);
   co_return more;
@@ -270,6 +274,7 @@ void Replica::Impl::Progress() {
 }
 
 void Replica::Impl::Halt(Status why) {
+  Wake();
   halted = std::move(why);
   DropKept();
   reads.EndAll(halted);
@@ -288,6 +293,7 @@ void Replica::Impl::Resume() {
 
 void Replica::Impl::Stop(Status why) {
   stopped = std::move(why);
+  Wake();
   // Start() returns the reason, but later nobody may be asking.
   if (started && !absl::IsCancelled(stopped)) {
     log.env().Log(Severity::kError,
@@ -311,7 +317,8 @@ void Replica::Impl::TellAll(const Status& why) {
 void Replica::Impl::LetGo() {
   if (std::exchange(gone, true)) return;
   stop_at = Instant();
-  if (pulse_timer != 0) scheduler.CancelTimer(pulse_timer);
+  Wake();
+  pulse.Cancel(scheduler);
   if (wake_timer != 0) scheduler.CancelTimer(wake_timer);
   memory.clear();
   DropKept();
@@ -324,9 +331,10 @@ Task<void> Replica::Impl::Release(Self self) {
   const Instant deadline = self->stop_at;
   self->LetGo();
   if (self->worker != nullptr && !std::exchange(self->releasing, true)) {
-    Task<void> persisted = self->persister->Stop();
+    std::optional<Task<void>> persisted;
+    if (self->persister != nullptr) persisted.emplace(self->persister->Stop());
     co_await self->worker->Stop();
-    co_await std::move(persisted);
+    if (persisted) co_await std::move(*persisted);
     self->worker = nullptr;
     self->persister = nullptr;
     for (async::Work& resume : std::exchange(self->releasers, {})) resume();

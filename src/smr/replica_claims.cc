@@ -81,6 +81,7 @@ Task<Status> Replica::Impl::MakeImage(Self self, Instant deadline) {
     Instant now = self->scheduler.Now();
     if (now >= deadline)
       co_return absl::DeadlineExceededError("timed out waiting for the snapshot to complete");
+    self->Wake();
     self->snapshots.Want(from, /*caller_waits=*/true);
     self->ClaimSoon();
     Status waited = co_await self->moved.Wait(std::min(deadline, now + kLook));
@@ -91,6 +92,7 @@ Task<Status> Replica::Impl::MakeImage(Self self, Instant deadline) {
 
 Task<void> Replica::Impl::FinishImage(Self self, Instant deadline) {
   if (self->reads_only()) co_return;
+  self->Wake();
   self->snapshots.CloseBy(deadline);
   self->check_trim_at = Instant();
   while (!self->ended() && self->halted.ok() && self->scheduler.Now() < deadline) {

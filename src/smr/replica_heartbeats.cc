@@ -12,15 +12,30 @@ constexpr Duration kLastBeat = std::chrono::milliseconds(100);
 
 }  // namespace
 
+bool Replica::Impl::IsIdle() const {
+  return started && caught_up && memory.empty() && !turning && !rewound && rebuilds == nullptr &&
+         proposals.count() == 0 && (images == nullptr || images->waiting_bytes() == 0) &&
+         snapshots.IsIdle(view());
+}
+
+// A late event loop says nothing about a replica that waits for records, so that one checks no
+// tail.
 void Replica::Impl::Pulse() {
-  if (ended()) return;
+  if (ended() || options.only_status) return;
   const Instant now = scheduler.Now();
+  if ((quiet || waits_since <= now - kWaited) && IsIdle()) return;
   if (snapshots.Pulse(view()) && opened && images != nullptr && !std::exchange(checking_lag, true))
     log.Spawn(MarkTail(shared_from_this()));
   Beat();
-  pulse_timer = scheduler.StartTimer(now + kPulse, [weak = weak_from_this()] {
-    if (Self self = weak.lock()) self->Pulse();
-  });
+  pulse.Set(scheduler, now + kPulse, weak_from_this(), &Impl::Pulse);
+}
+
+void Replica::Impl::Wake() {
+  quiet = false;
+  if (sleeper != nullptr) std::exchange(sleeper, nullptr)->StopWaiting();
+  if (pulse.due() != Instant::Max() || ended()) return;
+  snapshots.lag().Idle(scheduler.Now());
+  pulse.Set(scheduler, scheduler.Now() + kPulse, weak_from_this(), &Impl::Pulse);
 }
 
 Task<void> Replica::Impl::MarkTail(Self self) {
@@ -31,6 +46,7 @@ Task<void> Replica::Impl::MarkTail(Self self) {
   mark.tail = *tail;
   self->snapshots.lag().Set(mark);
   self->snapshots.lag().Applied(self->place().position);
+  if (self->snapshots.lag().marked()) self->Wake();
 }
 
 void Replica::Impl::Beat() {

@@ -91,7 +91,10 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   static Task<void> CheckRoom(Self self);
 
   // ---- heartbeats, in replica_heartbeats.cc ----
-  void Pulse();  // twice a second
+  void Pulse();         // twice a second, unless it is idle
+  bool IsIdle() const;  // it is caught up, and has no claim, hold or record in flight
+  // Something has happened, so an idle replica pulses and looks at the log again.
+  void Wake();
   static Task<void> MarkTail(Self self);
   // Appends one if there is news, or if it is time.
   void Beat();

@@ -97,6 +97,7 @@ Task<void> Replica::Impl::CheckFor(Self self, std::shared_ptr<FreshReads::Round>
     FreshReads::End(*round, tail.status());
   } else {
     round->tail = *tail;
+    if (*tail > self->place().position) self->Wake();
     if (!self->reads.checked || self->reads.checked->began <= began)
       self->reads.checked = {began, *tail};
   }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "async/scheduler.h"
+#include "async/timer.h"
 #include "base/send_window.h"
 #include "env/worker.h"
 #include "smr/chunk_cache.h"
@@ -70,6 +71,8 @@ struct ApplyState {
 };
 
 struct UpkeepState {
+  [[nodiscard]] Instant NextUpkeep(Instant now) const;
+
   bool told_diverged = false;
   bool checking_trim = false;
   Instant check_trim_at;
@@ -77,7 +80,10 @@ struct UpkeepState {
   Instant check_room_at;
   Status room_error;
   bool checking_lag = false;
-  async::TimerId pulse_timer = 0;
+  async::Timer pulse;
+  Instant waits_since = Instant::Max();   // for the log's next record
+  bool quiet = false;                     // the last such wait has timed out on an idle replica
+  virtuallog::Reader* sleeper = nullptr;  // while that wait lasts until the next upkeep
 };
 
 struct ClockState {
@@ -92,9 +98,10 @@ struct ClockState {
 
 struct StoreState {
   [[nodiscard]] bool is_whole() const { return phase == StorePhase::kWhole; }
+  void StartWorkers(env::Env& env, bool durable);  // throws like std::thread
 
   std::unique_ptr<env::Worker> worker;
-  std::unique_ptr<env::Worker> persister;
+  std::unique_ptr<env::Worker> persister;         // only for a durable store
   std::function<void()> on_thread;                // see Replica::Start()
   std::atomic<Instant> stop_at = Instant::Max();  // see Replica::StopAt()
   bool releasing = false;

@@ -17,6 +17,14 @@ constexpr Backoff kReopening{std::chrono::seconds(1), std::chrono::minutes(1)};
 
 }  // namespace
 
+void StoreState::StartWorkers(env::Env& env, bool durable) {
+  std::unique_ptr<env::Worker> first = env.NewWorker();
+  if (durable) persister = env.NewWorker();
+  worker = std::move(first);
+  if (on_thread) worker->Start(on_thread, [] {});
+  if (on_thread && persister != nullptr) persister->Start(on_thread, [] {});
+}
+
 std::unique_ptr<GuardedStore> Replica::Impl::StoreOf(Machine& machine) {
   auto* with_store = dynamic_cast<StoredMachine*>(&machine);
   return with_store == nullptr ? nullptr : std::make_unique<GuardedStore>(*with_store);
@@ -146,7 +154,8 @@ void Replica::Impl::Persist() {
     self->persist_failed = !result->ok();
     if (!result->ok() && !self->ended()) self->StoreFails(*result);
   };
-  persister->Start([self, result] { *result = self->stored->Persist(); }, std::move(done));
+  env::Worker& thread = persister != nullptr ? *persister : *worker;
+  thread.Start([self, result] { *result = self->stored->Persist(); }, std::move(done));
 }
 
 void Replica::Impl::StoreFails(Status why) {

@@ -47,6 +47,11 @@ void Replica::Impl::Upkeep() {
   }
 }
 
+// The other checks of an idle replica wait for that of the trim point.
+Instant UpkeepState::NextUpkeep(Instant now) const {
+  return async::TickAfter(check_trim_at > now ? check_trim_at : now + kCheckTrimEvery);
+}
+
 // ---- the clock ----
 
 Task<Status> Replica::Impl::CheckClock(Self self) {
@@ -132,6 +137,7 @@ Task<Status> Replica::Impl::TrimToSafePoint(Self self) {
     if (!fresh.ok()) co_return self->trim_error;
   }
   if (!covered() && self->snapshots.Want(first->trim_point, /*caller_waits=*/false)) {
+    self->Wake();
     self->Warn(absl::StrCat(
         "the log was trimmed up to ", first->trim_point.value(),
         ", which no snapshot covers. Keep this replica running until 'vlog smr status' shows one"));

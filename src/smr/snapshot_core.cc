@@ -307,6 +307,13 @@ void SnapshotCore::Loaded(const Place& place) {
 
 // ---- heartbeats, holds and trims ----
 
+bool SnapshotCore::IsIdle(const View& view) const {
+  const bool claims = view.appends && (phase_ != Phase::kIdle || claiming_ || wanted_ ||
+                                       due_since_ || ClaimIsAhead(view) || ClaimIsAlive(view));
+  const bool holds = loading_from_ || loads_ > 0 || (stalls_ && !options_.alone) || !beats_.idle();
+  return view.applies && !view.ended && !claims && !holds && !lag_.marked();
+}
+
 bool SnapshotCore::Pulse(const View& view) {
   if (!loading_from_ && !Lagging(view)) loads_ = 0;
   return !lag_.marked() && (view.now - lag_.current_at() > kPulse || ClaimIsAlive(view));

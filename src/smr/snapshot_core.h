@@ -146,7 +146,9 @@ class SnapshotCore {
 
   // ---- heartbeats, holds and trims ----
   LagMeter& lag() { return lag_; }
-  // Once in each kPulse. True: lag() needs a tail check.
+  // Whether time alone changes nothing, because it has no claim, hold or known backlog.
+  [[nodiscard]] bool IsIdle(const View& view) const;
+  // Once in each kPulse, unless the replica is idle. True: lag() needs a tail check.
   bool Pulse(const View& view);
   // The heartbeat to append, if any. BeatAppended() then follows.
   std::optional<Heartbeat> Beat(const View& view);

@@ -128,6 +128,7 @@ class Journal {
     if (marked_dirty_ && !std::exchange(mark_due_, true)) work_.NotifyAll();
   }
   const WriteLoad& load() const { return load_; }
+  uint64_t writing_bytes() const { return load_.writing() ? last_group_bytes_ : 0; }
   size_t segment_count() const { return contents_.segments.size(); }
 
  private:

@@ -27,6 +27,7 @@ class WriteLoad {
 
   // Of each group, with its fsync.
   [[nodiscard]] const Histogram& write_nanos() const { return write_nanos_; }
+  [[nodiscard]] bool writing() const { return began_.has_value(); }
   // For how long the present write has not finished; 0 if there is none.
   Duration Stalled(Instant now) const { return now - began_.value_or(now); }
   // The time that an append needs at present. It rises during the first slow write.

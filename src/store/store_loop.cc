@@ -1,5 +1,7 @@
 #include "store/store_loop.h"
 
+#include "env/start_threads.h"
+
 namespace vlog::blocking {
 
 StoreLoop::StoreLoop(std::unique_ptr<StoreHome> home, std::optional<Duration> patience)
@@ -46,6 +48,17 @@ StatusOr<LogSession*> StoreLoop::Open(std::optional<FirstLog> first) {
     promise.set_value(std::move(result));
   });
   return future.get();
+}
+
+StatusOr<OpenedLoop> OpenLoop(std::unique_ptr<StoreHome> home, std::optional<Duration> patience,
+                              std::optional<StoreLoop::FirstLog> first) {
+  std::shared_ptr<StoreLoop> loop;
+  const Status started =
+      env::StartThreads([&] { loop = std::make_shared<StoreLoop>(std::move(home), patience); });
+  VLOG_RETURN_IF_ERROR(started);
+  const StatusOr<LogSession*> session = loop->Open(std::move(first));
+  VLOG_RETURN_IF_ERROR(session);
+  return OpenedLoop{std::move(loop), *session};
 }
 
 Task<StatusOr<LogSession*>> StoreLoop::OpenHome(std::optional<FirstLog> first) {

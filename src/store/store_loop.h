@@ -232,6 +232,14 @@ class StoreLoop {
   env::LoopThread loop_;  // last, so that it has run dry before the rest is destroyed
 };
 
+struct OpenedLoop {
+  std::shared_ptr<StoreLoop> loop;
+  LogSession* session = nullptr;  // of `first`
+};
+// Starts a loop, and waits until its store is open.
+StatusOr<OpenedLoop> OpenLoop(std::unique_ptr<StoreHome> home, std::optional<Duration> patience,
+                              std::optional<StoreLoop::FirstLog> first);
+
 }  // namespace vlog::blocking
 
 #endif  // VLOG_STORE_STORE_LOOP_H_

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "async/timer.h"
 #include "virtuallog/log_names.h"
 
 namespace vlog::virtuallog {
@@ -186,7 +187,9 @@ Task<Status> Monitor::AwaitMade(std::string name) {
 
 Task<void> Monitor::TellHealth() {
   while (!stopping_) {
-    Status changed = co_await health_.AwaitChange(env_.scheduler().Now() + options_.look_every);
+    const Instant tick =
+        async::TickAfter(env_.scheduler().Now(), options_.self, options_.look_every);
+    Status changed = co_await health_.AwaitChange(tick);
     if (absl::IsCancelled(changed)) co_return;
     if (!changed.ok()) continue;
     repairer_.NoteLivenessChange();

@@ -28,7 +28,7 @@ Task<void> Monitor::LookOn(Watched* watched) {
       if (watched->doubt == Duration(0)) watched->failures = 0;
       // There was news while it looked, or others were asked and it has waited since then.
       if (watched->news->count != news || watched->doubt > Duration(0)) continue;
-      Instant until = env_.scheduler().Now() + Calm(watched->log.get());
+      Instant until = repairer_.EndOf(Calm(watched->log.get()));
       Status changed = co_await watched->news->told.Wait(until);
       if (absl::IsCancelled(changed)) co_return;
       continue;

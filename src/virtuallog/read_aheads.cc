@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "async/timer.h"
+
 namespace vlog::virtuallog {
 
 std::shared_ptr<ReadAhead> ReadAheads::Lend(Lsn position) {
@@ -48,7 +50,8 @@ void ReadAheads::ReviewLater() {
   constexpr Duration kReviewEvery = std::chrono::seconds(4);
   if (review_ != 0 || context_.closing() || lent_.size() + kept_.size() == 0) return;
   async::Scheduler& scheduler = context_.env().scheduler();
-  review_ = scheduler.StartTimer(scheduler.Now() + kReviewEvery, [weak = weak_from_this()] {
+  const Instant tick = async::TickAfter(scheduler.Now() + kReviewEvery - async::kTickPeriod / 2);
+  review_ = scheduler.StartTimer(tick, [weak = weak_from_this()] {
     const std::shared_ptr<ReadAheads> self = weak.lock();
     if (self == nullptr) return;
     for (const auto& [number, ahead] : self->lent_) ahead->Review();

@@ -1,6 +1,7 @@
 #include "virtuallog/reader.h"
 
 #include <algorithm>
+#include "async/timer.h"
 #include "base/user_text.h"
 #include "virtuallog/read_aheads.h"
 
@@ -84,6 +85,7 @@ Task<StatusOr<ReadItem>> Reader::Fetch(Instant deadline) { return Read(deadline,
 
 Task<StatusOr<ReadItem>> Reader::Read(Instant deadline, Instant transfer_deadline) {
   transfer_deadline_ = transfer_deadline;
+  stops_waiting_ = false;
   Reading reading(reading_);
   for (;;) {
     StatusOr<std::optional<ReadItem>> tried = co_await TryNext(deadline, What::kRead);
@@ -97,15 +99,21 @@ Task<StatusOr<ReadItem>> Reader::Read(Instant deadline, Instant transfer_deadlin
 }
 
 Task<Status> Reader::AwaitMore(Instant deadline) {
+  stops_waiting_ = false;
   Reading reading(reading_);
   for (;;) {
     StatusOr<std::optional<ReadItem>> tried = co_await TryNext(deadline, What::kLook);
     if (!tried.ok()) co_return ForCaller(tried.status());
     if (tried->has_value()) co_return absl::OkStatus();
-    if (context_.env().scheduler().Now() >= deadline) {
+    if (stops_waiting_ || context_.env().scheduler().Now() >= deadline) {
       co_return absl::DeadlineExceededError("no new record before the deadline");
     }
   }
+}
+
+void Reader::StopWaiting() {
+  stops_waiting_ = true;
+  if (ahead_ != nullptr) ahead_->changed().NotifyAll();
 }
 
 void Reader::SkipTo(Lsn to) {
@@ -161,6 +169,7 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   if (pushes) ahead_->Follow(segment, loglet, at, limit, expected_end_);
   if (pushes && at < limit && ahead_->has_batches())
     co_return std::optional(TakeBatches(ahead_->Take(read_bytes_), segment.base, limit));
+  if (stops_waiting_) co_return std::optional<ReadItem>();
   Status waited;
   if (pushes && ahead_->subscribed()) {
     quiet_since_.reset();
@@ -170,6 +179,9 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
     co_return co_await ReadSegment(loglet, segment, limit);
   } else {
     transfer_ = nullptr;
+    // A loglet's wait cannot be interrupted, so StopWaiting() takes effect within 200 ms.
+    const Instant tick = async::TickAfter(context_.env().scheduler().Now() + async::kTickPeriod);
+    if (what == What::kLook) deadline = std::min(deadline, tick);
     waited = co_await Poll(loglet, segment, deadline);
   }
   VLOG_CO_RETURN_IF_ERROR(waited);
@@ -200,6 +212,7 @@ Task<Status> Reader::Poll(std::shared_ptr<loglets::Loglet> loglet, Segment segme
     patience_ = context_.round_trip().Nested(kReadTimeout);
   }
   Instant look_at = *quiet_since_ + patience_;
+  if (patience_ == kMaxReadTimeout) look_at = async::TickAfter(look_at - async::kTickPeriod / 2);
   StatusOr<loglets::Tail> tail = co_await loglet->AwaitTail(at, std::min(deadline, look_at));
   if (absl::IsDeadlineExceeded(tail.status())) {
     if (context_.env().scheduler().Now() < look_at) co_return absl::OkStatus();

@@ -50,6 +50,9 @@ class Reader {
   // Waits until something lies at position() or above, records or a gap, and reads nothing. Ends as
   // Next().
   Task<Status> AwaitMore(Instant deadline = Instant::Max());
+  // Ends the AwaitMore() that is under way with kDeadlineExceeded: at once if the loglet pushes its
+  // records, and otherwise within five seconds.
+  void StopWaiting();
   Lsn position() const { return next_; }
   // Goes on at `to`: whoever asks for it has what lies below. REQUIRES: to >= position(); neither
   // Next() nor AwaitMore() is under way, which would take what they find for what follows here.
@@ -99,6 +102,7 @@ class Reader {
   std::shared_ptr<ReadAhead> ahead_;     // null until it meets a loglet that pushes
   std::optional<Instant> behind_since_;  // while a committed record is being pushed
   bool check_failed_ = false;            // its own last tail check
+  bool stops_waiting_ = false;
 };
 
 }  // namespace vlog::virtuallog

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "async/task_group.h"
+#include "async/timer.h"
 #include "base/backoff.h"
 #include "virtuallog/leader_return.h"
 
@@ -67,6 +68,13 @@ void Repairer::Report(SharedLog* log, const std::string& what, const Status& sta
   if (options_.report && !stopping_) options_.report(log->name(), what, status);
 }
 
+Instant Repairer::EndOf(Duration pause) const {
+  const Instant end = Now() + pause;
+  return pause < 10 * async::kTickPeriod
+             ? end
+             : async::TickAfter(end - async::kTickPeriod, options_.self);
+}
+
 Task<void> Repairer::Mind(SharedLog* log, std::shared_ptr<LogNews> news) {
   Minded minded(log, options_.replace_after);
   minded_.insert(&minded);
@@ -78,7 +86,7 @@ Task<void> Repairer::Mind(SharedLog* log, std::shared_ptr<LogNews> news) {
     Duration pause = co_await RepairActive(&minded);
     const Instant due = co_await preferred.Look(epoch_);
     if (news->count != seen || stopping_) continue;
-    Status waited = co_await news->told.Wait(std::min(due, Now() + pause));
+    Status waited = co_await news->told.Wait(std::min(due, EndOf(pause)));
     if (absl::IsCancelled(waited)) break;
   }
   co_await sealed.Join();

@@ -72,6 +72,8 @@ class Repairer {
   // Pauses between the looks at one log, lengthened so that a node makes about 100 looks a second
   // at all logs without a problem, and 500 at the others.
   Duration Calm(Duration pause) const { return Spread(pause, std::chrono::milliseconds(10)); }
+  // The end of a pause between two looks at a log. Long pauses of all logs end on shared ticks.
+  [[nodiscard]] Instant EndOf(Duration pause) const;
   Duration Troubled(Duration pause) const { return Spread(pause, std::chrono::milliseconds(2)); }
 
  private:

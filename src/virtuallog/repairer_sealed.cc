@@ -36,7 +36,7 @@ Task<void> Repairer::MindSealed(Minded* minded, std::shared_ptr<LogNews> news,
                                 async::TaskGroup* steps) {
   Duration pause = Troubled(options_.look_every);
   while (!stopping_ && !minded->log->deleted()) {
-    Instant until = Now() + pause;
+    Instant until = EndOf(pause);
     for (Status waited; waited.ok();) {
       waited = co_await news->told.Wait(until);
       if (absl::IsCancelled(waited) || stopping_ || minded->log->deleted()) co_return;

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
 #include "base/user_text.h"
 #include "output.h"
@@ -20,6 +21,7 @@ const char* NextStep(const Status& status) {
     case absl::StatusCode::kFailedPrecondition:
       return "a sealed log stays readable; append to another one with --log NAME";
     case absl::StatusCode::kResourceExhausted:
+      if (absl::StrContains(status.message(), "cannot start a thread")) return "then try again";
       return "the rejected write was not stored; free space and try again";
     case absl::StatusCode::kUnknown:
       return "outcome unknown: it may or may not have happened, and a node that did not answer can "

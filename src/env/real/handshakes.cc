@@ -5,14 +5,21 @@
 #include <memory>
 #include <utility>
 #include "env/real/quiet_thread.h"
+#include "env/start_threads.h"
 
 namespace vlog::env {
 
 void Handshakes::Start(Step step, Duration timeout, async::Work work,
                        const boost::asio::any_io_executor& executor, async::Work ended) {
-  std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (closed_) return;
-  if (!thread_.joinable()) thread_ = StartQuietThread("vlog-handshake", [this] { Run(); });
+  const auto start = [this] { thread_ = StartQuietThread("vlog-handshake", [this] { Run(); }); };
+  // At the limit of threads, a handshake that delays the loop is better than no connection.
+  if (!thread_.joinable() && !StartThreads(start).ok()) {
+    lock.unlock();
+    work();
+    return boost::asio::post(executor, std::move(ended));
+  }
   auto tracked = boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked);
   Job job{std::move(work), std::move(ended), std::move(tracked), Clock::now() + timeout};
   jobs_[static_cast<size_t>(step)].push_back(std::move(job));

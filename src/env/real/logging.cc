@@ -9,6 +9,7 @@
 
 #include "base/user_text.h"
 #include "env/real/line_writer.h"
+#include "env/start_threads.h"
 
 namespace vlog {
 namespace {
@@ -62,7 +63,8 @@ bool LogToCallback(Severity severity, std::string_view line) {
   LogRoute& route = *Route();
   std::lock_guard lock(route.mutex);
   if (route.callback == nullptr) return false;
-  if (route.lines == nullptr) route.lines = std::make_shared<LineWriter>(CallLogCallback);
+  const auto start = [&route] { route.lines = std::make_shared<LineWriter>(CallLogCallback); };
+  if (route.lines == nullptr && !StartThreads(start).ok()) return false;
   if (uint64_t lost = route.lines->TakeLost(); lost > 0) {
     route.lines->Write(
         static_cast<char>(Severity::kWarning) + std::to_string(lost) +

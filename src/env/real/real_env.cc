@@ -21,17 +21,34 @@
 #include "env/real/real_network.h"
 #include "env/real/real_worker.h"
 #include "env/real/run_queue.h"
+#include "env/start_threads.h"
 
 namespace vlog::env {
 namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 
+// The run queue of a LoopThread. Its schedulers share it, so the work that follows from another
+// thread's call runs in the same handler.
+struct LoopQueue final : boost::asio::execution_context::service {
+  using key_type = LoopQueue;
+  explicit LoopQueue(boost::asio::execution_context& context) : service(context) {}
+  void shutdown() override { queue = nullptr; }
+
+  std::shared_ptr<RunQueue> queue;
+};
+
+std::shared_ptr<RunQueue> QueueOf(const boost::asio::any_io_executor& executor) {
+  auto& context = boost::asio::query(executor, boost::asio::execution::context);
+  if (!boost::asio::has_service<LoopQueue>(context)) return std::make_shared<RunQueue>(executor);
+  return boost::asio::use_service<LoopQueue>(context).queue;
+}
+
 // One timer of the operating system for all timers of the node: a map ordered by their time.
 class RealScheduler final : public async::Scheduler {
  public:
   explicit RealScheduler(const boost::asio::any_io_executor& executor)
-      : Scheduler(executor), queue_(std::make_shared<RunQueue>(executor)), timer_(executor) {}
+      : Scheduler(executor), queue_(QueueOf(executor)), timer_(executor) {}
   ~RealScheduler() override { *alive_ = false; }
 
   Instant Now() const override { return Instant(SteadyClock::now().time_since_epoch()); }
@@ -162,6 +179,15 @@ std::unique_ptr<Env> NewRealEnv(boost::asio::any_io_executor executor, std::stri
   return std::make_unique<RealEnv>(std::move(executor), std::move(root), std::move(security));
 }
 
+StatusOr<std::unique_ptr<Env>> StartRealEnv(boost::asio::any_io_executor executor, std::string root,
+                                            std::shared_ptr<Security> security) {
+  std::unique_ptr<Env> env;
+  const Status started = StartThreads(
+      [&] { env = NewRealEnv(std::move(executor), std::move(root), std::move(security)); });
+  VLOG_RETURN_IF_ERROR(started);
+  return env;
+}
+
 uint64_t ThisThread() { return ::pthread_self(); }
 
 struct LoopThread::Loop {
@@ -169,7 +195,8 @@ struct LoopThread::Loop {
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> guard =
       boost::asio::make_work_guard(context);
   // What many threads post while the loop is busy runs as one handler.
-  std::shared_ptr<RunQueue> posted = std::make_shared<RunQueue>(context.get_executor());
+  std::shared_ptr<RunQueue> posted = boost::asio::make_service<LoopQueue>(context).queue =
+      std::make_shared<RunQueue>(context.get_executor());
   std::thread thread = StartQuietThread("vlog-loop", [this] { context.run(); });
 };
 

@@ -16,6 +16,9 @@ class Security;
 // they are plain. Destroy the Env on that executor's thread, or after its loop has ended.
 std::unique_ptr<Env> NewRealEnv(boost::asio::any_io_executor executor, std::string root,
                                 std::shared_ptr<Security> security = nullptr);
+// The same, but a thread that cannot start gives kResourceExhausted instead of an exception.
+StatusOr<std::unique_ptr<Env>> StartRealEnv(boost::asio::any_io_executor executor, std::string root,
+                                            std::shared_ptr<Security> security = nullptr);
 
 // One io_context and the thread that runs it, for programs that have no loop of their own.
 class LoopThread {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "async/task_group.h"
+#include "async/timer.h"
 #include "async/work_queue.h"
 #include "loglets/electing/replica_kind.h"
 #include "loglets/electing/wire.h"
@@ -200,7 +201,7 @@ class HostedReplica : public on_nodes::FeedSource,
   RoundTrip trip_;  // as the core knows it
   Stage stage_ = Stage::kLive;
   bool settling_soon_ = false;
-  Instant armed_ = Instant::Max();
+  async::Timer tick_;
   Instant seeks_successor_at_;  // Instant::Max(): it is asking
   NodeId last_leader_;
   bool leads_ = false;

@@ -2,10 +2,10 @@
 // core of a kind (Raft, Paxos), with its messages as bytes. The shell (replica.h) owns the journal
 // stream, the connections and the clock, and knows nothing of terms or ballots.
 //
-// Effects come out of TakeOutput() and are carried out in the order persist, send, deliver; of two
-// outputs the first is begun before the second. The shell takes one output for all that came in one
-// turn of the executor. What tells of a state (a vote, an accept, an
-// acknowledgement) is put out only after Persisted() for it.
+// Effects come out of TakeOutput() and are carried out in the order persist, send, deliver, but
+// control messages leave last. Of two outputs the first is begun before the second. The shell takes
+// one output for all that came in one turn of the executor. What tells of a state (a vote, an
+// accept, an acknowledgement) is put out only after Persisted() for it.
 //
 // Thread rule: none; no clock, no randomness but what is passed in.
 #ifndef VLOG_LOGLETS_ELECTING_REPLICA_CORE_H_

@@ -172,11 +172,17 @@ void HostedReplica::Settle() {
   JudgeLeader();
   ReplicaCore::Output output = core_->TakeOutput();
   for (ReplicaCore::Persist& persist : output.persist) Persist(std::move(persist));
-  for (ReplicaCore::Send& send : output.send) Send(std::move(send));
+  // Records and answers leave before messages that carry neither.
+  for (ReplicaCore::Send& send : output.send) {
+    if (!send.control) Send(std::move(send));
+  }
   for (ReplicaCore::Reply& reply : output.replies) Reply(std::move(reply));
   for (const electing::Answer& answer : output.answers) Answer(answer);
   while (!early_seals_.empty() && core_->sealed())
     Answer({*early_seals_.begin(), core_->applied_end()});
+  for (ReplicaCore::Send& send : output.send) {
+    if (send.control) Send(std::move(send));
+  }
   for (const ReplicaCore::Load& load : output.loads) {
     context_->tasks.Spawn(RunLoad(shared_from_this(), load));
   }
@@ -333,17 +339,13 @@ void HostedReplica::Arm() {
   Instant next = std::min(core_->next_tick(), commits_.next());
   if (const Duration futile = Clock() - wanted_at_; futile > kPromptFor || CannotWin())
     next = std::max(next, Clock() + std::clamp(futile / 2, kPromptFor / 4, kLongestPause));
-  if (next >= armed_ || queued_) return;
-  armed_ = next;
-  auto tick = [weak = weak_from_this(), next] {
-    std::shared_ptr<HostedReplica> self = weak.lock();
-    if (self == nullptr || self->ended() || self->armed_ != next) return;
-    self->armed_ = Instant::Max();
-    if (self->forgettable() && self->context_->forget) return self->context_->forget(self->id_);
-    if (self->CannotWin()) return self->Arm();
-    if (self->core_->next_tick() > self->Clock() || self->MayElect()) self->Tick();
-  };
-  context_->env.scheduler().StartTimer(next, std::move(tick));
+  if (next >= tick_.due() || queued_) return;
+  tick_.Set(context_->env.scheduler(), next, weak_from_this(), [](HostedReplica& self) {
+    if (self.ended()) return;
+    if (self.forgettable() && self.context_->forget) return self.context_->forget(self.id_);
+    if (self.CannotWin()) return self.Arm();
+    if (self.core_->next_tick() > self.Clock() || self.MayElect()) self.Tick();
+  });
 }
 
 }  // namespace vlog::loglets::electing

@@ -74,7 +74,7 @@ class ReplicaHost final : public KindHost {
   std::map<LogletId, std::shared_ptr<HostedReplica>> replicas_;
   bool ended_ = false;
   const std::shared_ptr<on_nodes::AppendGate> gate_ =
-      std::make_shared<on_nodes::AppendGate>(context_.env.scheduler());
+      std::make_shared<on_nodes::AppendGate>(context_.env.scheduler(), context_.journal);
   const std::shared_ptr<on_nodes::AppendGate> copy_gate_ = std::make_shared<on_nodes::AppendGate>(
       context_.env.scheduler(), on_nodes::AppendGate::kCopyBytes);
 };

@@ -1,5 +1,6 @@
 #include "loglets/on_nodes/append_gate.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace vlog::loglets::on_nodes {
@@ -28,12 +29,14 @@ AppendGate::Writer* AppendGate::ChooseNext(Queue& queue) {
   auto rank = [](const Writer& each) {
     return std::pair(each.serving, each.waiting.front().number);
   };
+  const size_t writing = journal_ == nullptr ? 0 : journal_->writing_bytes();
+  const size_t most = most_bytes_ + std::min(writing, most_bytes_);
   Writer* next = nullptr;
   for (auto it = queue.writers.begin(); it != queue.writers.end() && waiting_ > 0;) {
     Writer& writer = it->second;
     if (writer.peer->closed) waiting_ -= std::exchange(writer.waiting, {}).size();
     bool may = !writer.waiting.empty() &&
-               (queue.serving < most_bytes_ ||
+               (queue.serving < most ||
                 writer.serving + writer.waiting.front().bytes <= kLightWriterBytes);
     if (may && (next == nullptr || rank(writer) < rank(*next))) next = &writer;
     it = writer.waiting.empty() && writer.serving == 0 ? queue.writers.erase(it) : std::next(it);

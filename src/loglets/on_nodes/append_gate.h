@@ -9,7 +9,9 @@
 #include <memory>
 
 #include "loglets/loglet.h"
+#include "loglets/on_nodes/flow_limits.h"
 #include "rpc/dispatcher.h"
+#include "storage/journal.h"
 
 namespace vlog::loglets::on_nodes {
 
@@ -20,13 +22,17 @@ class AppendGate : public std::enable_shared_from_this<AppendGate> {
   using Serve = absl::AnyInvocable<void(rpc::Responder)>;
 
   // In progress at one loglet; enough to fill the windows to its replicas.
-  static constexpr size_t kAppendBytes = size_t{4} << 20;
+  static constexpr size_t kAppendBytes = kWindowBytes;
   // Re-replicated records of all loglets share one queue of this size, under an empty ID. However
   // many segments move, an append then finds little of them ahead of it on the disk.
   static constexpr size_t kCopyBytes = size_t{1} << 20;
 
   explicit AppendGate(async::Scheduler& scheduler, size_t most_bytes = kAppendBytes)
       : scheduler_(scheduler), most_bytes_(most_bytes) {}
+  // For appends. What `journal` is writing does not count, up to kAppendBytes, so that a whole
+  // window can gather for its next fsync.
+  AppendGate(async::Scheduler& scheduler, const storage::Journal& journal)
+      : scheduler_(scheduler), most_bytes_(kAppendBytes), journal_(&journal) {}
 
   // Whether an append of this size may be served without Add().
   bool Ignores(size_t bytes) const;
@@ -58,6 +64,7 @@ class AppendGate : public std::enable_shared_from_this<AppendGate> {
 
   async::Scheduler& scheduler_;
   const size_t most_bytes_;
+  const storage::Journal* journal_ = nullptr;
   std::map<LogletId, Queue> queues_;
   size_t waiting_ = 0;
   uint64_t next_number_ = 0;

@@ -60,17 +60,18 @@ void Feed::Update(uint64_t number, const std::string& header) {
 }
 
 void Feed::PumpAt(Instant when) {
-  if (when >= pump_at_) return;
-  pump_at_ = when;
-  auto pump = [weak = weak_from_this(), when] {
-    const std::shared_ptr<Feed> self = weak.lock();
-    if (self == nullptr || self->pump_at_ != when) return;
-    self->pump_at_ = Instant::Max();
-    self->Pump(Chunk());
-  };
+  if (pump_posted_ || when >= pump_.due()) return;
   async::Scheduler& scheduler = feeds_.context_.env.scheduler();
-  if (when <= Now()) return scheduler.Post(std::move(pump));
-  scheduler.StartTimer(when, std::move(pump));
+  if (when > Now())
+    return pump_.Set(scheduler, when, weak_from_this(), [](Feed& self) { self.Pump(Chunk()); });
+  pump_.Cancel(scheduler);
+  pump_posted_ = true;
+  scheduler.Post([weak = weak_from_this()] {
+    const std::shared_ptr<Feed> self = weak.lock();
+    if (self == nullptr) return;
+    self->pump_posted_ = false;
+    self->Pump(Chunk());
+  });
 }
 
 void Feed::Pump(Chunk chunk) {

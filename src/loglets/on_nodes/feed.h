@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 
+#include "async/timer.h"
 #include "loglets/host.h"
 #include "loglets/on_nodes/feed_source.h"
 #include "loglets/on_nodes/push_wire.h"
@@ -101,7 +102,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   const std::shared_ptr<FeedSource> source_;
   std::map<uint64_t, Reader> readers_;
   uint64_t next_reader_ = 0;
-  Instant pump_at_ = Instant::Max();
+  async::Timer pump_;
+  bool pump_posted_ = false;
   Instant pause_until_;
 
   std::deque<storage::Entry> cache_;  // consecutive
@@ -111,7 +113,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   Offset committed_;
   Instant quiet_since_;  // that commit, or the last tail check
   int64_t quiet_checks_ = 0;
-  Instant look_at_ = Instant::Max();
+  async::Timer look_;
   std::shared_ptr<Loglet> checker_;
   Instant active_since_ = Instant::Max();  // the first commit since the last tail check
   // The replica has to reach the result of that check by then. Instant::Max(): it has.

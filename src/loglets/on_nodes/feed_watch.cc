@@ -17,12 +17,8 @@ constexpr Duration kLongestLoad = std::chrono::seconds(1);
 }  // namespace
 
 void Feed::LookAt(Instant when) {
-  if (when >= look_at_) return;
-  look_at_ = when;
-  feeds_.context_.env.scheduler().StartTimer(when, [weak = weak_from_this(), when] {
-    const std::shared_ptr<Feed> self = weak.lock();
-    if (self != nullptr && self->look_at_ == when) self->Look();
-  });
+  if (when < look_.due())
+    look_.Set(feeds_.context_.env.scheduler(), when, weak_from_this(), &Feed::Look);
 }
 
 void Feed::EndIf(const std::function<Status(const Reader&)>& fault) {
@@ -52,7 +48,6 @@ void Feed::Judge() {
 }
 
 void Feed::Look() {
-  look_at_ = Instant::Max();
   Judge();
   const HostContext& context = feeds_.context_;
   const RoundTrip trip = context.peers.round_trip();
@@ -86,7 +81,9 @@ void Feed::Look() {
     LookAt(verdict_at_);
     feeds_.tasks_.Spawn(CheckTail(shared_from_this()));
   }
-  LookAt(quiet_since_ + kQuietChecks.After(quiet_checks_ + 1));
+  const Instant next = quiet_since_ + kQuietChecks.After(quiet_checks_ + 1);
+  LookAt(quiet_checks_ > 1 ? async::TickAfter(next - Duration(1), context.peers.identity().node)
+                           : next);
 }
 
 // The result is never adopted or passed on. It only sends the readers to check for themselves.

@@ -7,6 +7,7 @@
 #define VLOG_LOGLETS_ON_NODES_NOTICE_WINDOW_H_
 
 #include <algorithm>
+#include <cstdint>
 
 #include "base/time.h"
 
@@ -30,6 +31,24 @@ class NoticeWindow {
  private:
   size_t local_;
   Instant sent_at_;
+};
+
+// While writers append right after each commit, their next append carries the commit point, so a
+// notice waits for it.
+class NoticeRide {
+ public:
+  void Committed(Instant now) { committed_at_ = now; }
+  void SentRecords(Instant now) { prompt_ = now - committed_at_ < kWithin ? prompt_ + 1 : 0; }
+  [[nodiscard]] Instant waits_until() const {
+    return prompt_ >= kInARow ? committed_at_ + kWithin : Instant();
+  }
+
+ private:
+  static constexpr Duration kWithin = std::chrono::milliseconds(2);
+  static constexpr uint64_t kInARow = 8;
+
+  Instant committed_at_;
+  uint64_t prompt_ = 0;  // requests in a row that followed a commit at once
 };
 
 }  // namespace vlog::loglets::on_nodes

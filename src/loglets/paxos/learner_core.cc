@@ -47,7 +47,7 @@ void LearnerCore::WantBodies() {
   loading_bodies_ = true;
   uint64_t id = next_load_++;
   loading_[id] = {std::nullopt, {}, from};
-  loads_.push_back({id, from, to, options_.window_bytes});
+  loads_.push_back({id, from, to, options_.request_bytes});
 }
 
 void LearnerCore::Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries) {

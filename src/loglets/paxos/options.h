@@ -13,6 +13,7 @@
 #include "base/time.h"
 #include "consensus/quorum.h"
 #include "loglets/electing/rest_core.h"
+#include "loglets/on_nodes/flow_limits.h"
 
 namespace vlog::loglets::paxos {
 
@@ -38,16 +39,16 @@ struct PaxosOptions {
 
   // Of the leader's flow to one replica.
   size_t window = 8;  // requests with entries that are unanswered
-  size_t window_bytes = 1 << 20;
-  size_t request_bytes = 256 << 10;  // of bodies in one; a larger command goes alone
+  size_t window_bytes = on_nodes::kWindowBytes;
+  size_t request_bytes = on_nodes::kRequestBytes;  // of bodies in one; a larger command goes alone
   size_t request_entries = 512;
   size_t brief_bytes = 16 << 10;  // of entries in the reply to a brief Prepare
 
   // Of the leader's memory.
   size_t max_waiting_bytes = 64 << 20;  // proposed and not applied
   size_t max_waiting_commands = 65'536;
-  size_t max_queued = 4'096;     // appends that wait for phase 1
-  size_t cache_bytes = 4 << 20;  // of applied commands, for laggards
+  size_t max_queued = 4'096;                  // appends that wait for phase 1
+  size_t cache_bytes = on_nodes::kKeptBytes;  // of applied commands, for laggards
   // Beyond: seals itself, so that a successor takes over; this table fits into one message.
   size_t max_writers = 10'000;
   Duration quorum_grace{0};  // a leader waits for a quorum this much longer than silence_max

@@ -21,7 +21,7 @@ PaxosCore::PaxosCore(Group group, PaxosOptions options, const PaxosState& recove
     : group_(std::move(group)),
       local_options_(options),
       log_(recovered, options_.cache_bytes),
-      acceptor_(log_, group_.members[group_.self].votes, options_.window_bytes,
+      acceptor_(log_, group_.members[group_.self].votes, options_.request_bytes,
                 options_.brief_bytes),
       learner_(log_, options_),
       proposer_(group_, options_, log_),

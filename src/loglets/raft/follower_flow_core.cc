@@ -14,6 +14,7 @@ FollowerFlow::FollowerFlow(FlowOptions options, Index last, Instant now)
 
 FollowerFlow::Next FollowerFlow::TakeNext(const Leader& leader, CallId call, Instant now) {
   if (leader.quiet) return Next();
+  if (std::exchange(commit_seen_, leader.log.commit()) != leader.log.commit()) ride_.Committed(now);
   if (now >= WorkDue(leader) && !waiting_for_) {
     if (state_ == State::kLost) state_ = State::kProbe;
     Next next;
@@ -96,7 +97,8 @@ Instant FollowerFlow::HeartbeatDue(const Leader& leader) const {
   // Over a long distance entries are nearly always in flight, and readers must not wait for them.
   if (untold && leader.distance > Duration(0))
     pause = std::min(pause, beats_.Spacing(leader.distance));
-  if (untold && with_entries_ == 0) pause = options_.commit_delay;
+  if (untold && with_entries_ == 0)
+    pause = std::max(options_.commit_delay, ride_.waits_until() - last_sent_);
   // Whoever seals waits for those that do not know that SEAL is decided.
   if (untold && leader.log.state().log().applied().sealed()) pause = Duration(0);
   if (round_sent_ < leader.round) pause = Duration(0);
@@ -180,6 +182,7 @@ void FollowerFlow::Note(CallId call, What what, const Leader& leader, const Appe
   sent.entries = !request.entries.empty();
   with_entries_ += sent.entries;
   if (sent.entries) window_.Sent(now);
+  if (sent.entries) ride_.SentRecords(now);
   heartbeats_ += what == What::kHeartbeat;
   bytes_ += sent.bytes;
   in_flight_[call] = sent;

@@ -22,6 +22,7 @@
 #include "base/send_window.h"
 #include "base/time.h"
 #include "loglets/electing/rest_core.h"
+#include "loglets/on_nodes/flow_limits.h"
 #include "loglets/on_nodes/notice_window.h"
 #include "loglets/raft/raft_log_core.h"
 
@@ -30,10 +31,10 @@ namespace vlog::loglets::raft {
 using electing::CallId;
 
 struct FlowOptions {
-  size_t window = 8;                 // requests with entries that are unanswered
-  size_t window_bytes = 1 << 20;     // of entries in them
-  size_t request_bytes = 256 << 10;  // in one of them; a larger entry goes alone
-  size_t most_heartbeats = 16;       // unanswered
+  size_t window = 8;                               // requests with entries that are unanswered
+  size_t window_bytes = on_nodes::kWindowBytes;    // of entries in them
+  size_t request_bytes = on_nodes::kRequestBytes;  // in one of them; a larger entry goes alone
+  size_t most_heartbeats = 16;                     // unanswered
   Duration heartbeat = std::chrono::milliseconds(30);
   electing::RestOptions rest;
   // The commit point is told this soon to a follower for whom there is nothing else.
@@ -162,6 +163,8 @@ class FollowerFlow {
   Instant not_before_;                 // but heartbeats
   uint32_t errors_ = 0;                // since the last answer
   Index commit_sent_;
+  Index commit_seen_;
+  on_nodes::NoticeRide ride_;
   uint64_t round_sent_ = 0;
   uint64_t acked_round_ = 0;
   Instant last_sent_;

@@ -23,9 +23,9 @@ struct RaftOptions {
   Duration seal_patience = std::chrono::milliseconds(100);
   Duration vote_patience = std::chrono::milliseconds(300);
   Duration append_patience = std::chrono::seconds(1);
-  size_t cache_bytes = 4 << 20;           // of a leader, for followers that are a little behind
-  size_t max_undecided_bytes = 64 << 20;  // then appends are refused
-  size_t max_load_bytes = 512 << 10;      // read back at once for one follower
+  size_t cache_bytes = on_nodes::kKeptBytes;  // of a leader, for followers that are a little behind
+  size_t max_undecided_bytes = 64 << 20;      // then appends are refused
+  size_t max_load_bytes = on_nodes::kRequestBytes;  // read back at once for one follower
   // A leader that knows so many writers seals the loglet when another one comes: the table of its
   // successor starts empty (protocols 4.2), and this one fits into one message.
   size_t most_writers = 10'000;

@@ -93,7 +93,7 @@ class SequencerHost final : public SequencerOwner {
   bool started_ = false;
   bool closing_ = false;
   const std::shared_ptr<on_nodes::AppendGate> gate_ =
-      std::make_shared<on_nodes::AppendGate>(context_.env.scheduler());
+      std::make_shared<on_nodes::AppendGate>(context_.env.scheduler(), context_.journal);
 };
 
 }  // namespace vlog::loglets::sequencer

@@ -63,12 +63,17 @@ SequencerTiming SequencerLife::timing() const {
   return timing_.Stretched(RoundTripOf(peers_, core_.params()));
 }
 
-void SequencerLife::FollowLoad() {
-  // A process that was paused reads the waiting replies before it gives up on them.
+// A process that was paused reads the waiting replies before it gives up on them.
+void SequencerLife::NotePause(Instant tick) {
   const Instant now = Now();
-  if (armed_ < now - 2 * RoundTrip::kUsualLoad)
+  if (tick < now - 2 * RoundTrip::kUsualLoad)
     paused_until_ =
-        std::max(paused_until_, now + 2 * std::min(now - armed_, RoundTrip::kHighestLoad));
+        std::max(paused_until_, now + 2 * std::min(now - tick, RoundTrip::kHighestLoad));
+}
+
+void SequencerLife::FollowLoad() {
+  NotePause(tick_.due());
+  const Instant now = Now();
   core_.SetRoundTrip(RoundTripOf(peers_, core_.params()).WithLoad((paused_until_ - now) / 2),
                      peers_.health().longest_round_trip());
 }
@@ -204,7 +209,7 @@ void SequencerLife::HandOver(std::string proposal, rpc::Responder respond) {
   Settle();
 }
 
-// ---- effects: first send, then deliver ----
+// ---- effects: records and answers leave before messages that carry neither ----
 
 void SequencerLife::Settle() {
   if (ended_) return;
@@ -220,10 +225,20 @@ void SequencerLife::Settle() {
   SequencerCore::Output output = core_.TakeOutput();
   // One that has stopped and told everybody is silent: servers notice that it is gone.
   bool silent = finished() && output.appended.empty() && output.handed_over.empty();
-  if (!silent) {
-    for (SequencerCore::Store& store : output.stores) Send(std::move(store));
-    for (StoreRequest& store : output.routed) route_(std::move(store));
+  const auto send_stores = [&](bool with_records) {
+    for (SequencerCore::Store& store : output.stores) {
+      if (!silent && store.request.batches.empty() != with_records) Send(store);
+    }
+    for (StoreRequest& store : output.routed) {
+      if (!silent && store.batches.empty() != with_records) route_(store);
+    }
+  };
+  send_stores(true);
+  // The last answers of a loglet follow its seals, because the writers then ask the log servers.
+  if (core_.state() == SequencerCore::State::kRunning) {
+    for (auto& appended : std::exchange(output.appended, {})) Answer(std::move(appended));
   }
+  send_stores(false);
   if (!silent || route_) {
     for (SequencerCore::Seal& seal : output.seals) Send(std::move(seal));
   }
@@ -285,18 +300,14 @@ void SequencerLife::Arm() {
   if (!held_.empty()) {
     next = std::min({next, held_.front().since + timing().hold, *outage_ + timing().outage});
   }
-  if (finished() || next >= armed_) return;
-  armed_ = next;
-  auto tick = [weak = weak_from_this(), next] {
-    std::shared_ptr<SequencerLife> self = weak.lock();
-    // An earlier one may have taken its place.
-    if (self == nullptr || self->ended_ || self->armed_ != next) return;
-    self->FollowLoad();
-    self->armed_ = Instant::Max();
-    self->core_.Tick(self->Now());
-    self->Settle();
-  };
-  env_.scheduler().StartTimer(next, std::move(tick));
+  if (finished() || next >= tick_.due()) return;
+  tick_.Set(env_.scheduler(), next, weak_from_this(), [next](SequencerLife& self) {
+    if (self.ended_) return;
+    self.NotePause(next);
+    self.FollowLoad();
+    self.core_.Tick(self.Now());
+    self.Settle();
+  });
 }
 
 // ---- Prepare ----

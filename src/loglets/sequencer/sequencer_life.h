@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "async/event.h"
+#include "async/timer.h"
 #include "base/round_trip.h"
 #include "loglets/cache_budget.h"
 #include "loglets/on_nodes/commit_watch.h"
@@ -153,7 +154,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   void Reconnect(size_t server, Duration pause);
   void SettleSoon();
   void Settle();
-  void Send(SequencerCore::Store store);
+  void Send(const SequencerCore::Store& store);
   void Send(SequencerCore::Seal seal);
   rpc::Call CallTo(size_t server, rpc::Method method, rpc::Message message) const;
   // What a server answered on its present connection; none if the connection is lost.
@@ -163,6 +164,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   void Arm();
   bool finished() const { return core_.state() == SequencerCore::State::kStopped && idle(); }
   SequencerTiming timing() const;
+  void NotePause(Instant tick);
   void FollowLoad();
   Instant Now() const { return env_.scheduler().Now(); }
 
@@ -188,7 +190,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   bool gave_up_ = false;
   bool resting_ = false;
   bool settling_soon_ = false;
-  Instant armed_ = Instant::Max();
+  async::Timer tick_;
   Instant paused_until_;
   std::optional<Instant> welcomed_at_;  // by W log servers
   std::optional<CacheBudget::Account> cache_;

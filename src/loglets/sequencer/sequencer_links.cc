@@ -46,7 +46,7 @@ rpc::Call SequencerLife::CallTo(size_t server, rpc::Method method, rpc::Message 
   return call;
 }
 
-void SequencerLife::Send(SequencerCore::Store store) {
+void SequencerLife::Send(const SequencerCore::Store& store) {
   size_t server = store.server;
   if (!links_[server].up) return;
   auto answered = [self = shared_from_this(), server, id = store.id,

@@ -8,9 +8,6 @@ namespace vlog::loglets::sequencer {
 
 namespace {
 
-// While writers append right after each commit, their next batch carries the known tail for free.
-constexpr Duration kPromptWithin = std::chrono::microseconds(400);
-constexpr uint64_t kPromptRequests = 8;
 constexpr Duration kQuietHeartbeat = std::chrono::seconds(1);
 constexpr size_t kManyBatches = 4;
 constexpr size_t kSmallStore = 16 << 10;
@@ -63,13 +60,13 @@ std::optional<ServerFlowCore::Request> ServerFlowCore::Next(BatchLogCore& log, I
     return Make(Offset(), now);
   }
   if (state_ != State::kOpen) return std::nullopt;
-  if (std::exchange(committed_, log.committed()) != log.committed()) committed_at_ = now;
+  if (std::exchange(committed_, log.committed()) != log.committed()) ride_.Committed(now);
   push_at_ = Instant::Max();
   if (route_lag_) {
     if (acked_ >= committed_) kept_up_at_ = now;
     next_ = std::max(next_, now - kept_up_at_ > *route_lag_ ? committed_ : acked_);
   } else if (std::optional<Request> request = NextBatches(log, now)) {
-    prompt_ = now - committed_at_ < kPromptWithin ? prompt_ + 1 : 0;
+    ride_.SentRecords(now);
     return request;
   }
   // On a local network a known tail is pushed one at a time; what follows it carries the next.
@@ -80,8 +77,8 @@ std::optional<ServerFlowCore::Request> ServerFlowCore::Next(BatchLogCore& log, I
     push_at_ = opens;
     push = false;
   }
-  if (push && prompt_ >= kPromptRequests && now < committed_at_ + kPromptWithin) {
-    push_at_ = committed_at_ + kPromptWithin;
+  if (push && now < ride_.waits_until()) {
+    push_at_ = ride_.waits_until();
     push = false;
   }
   bool beat = in_flight_.empty() && now >= next_beat();
@@ -219,8 +216,9 @@ Instant ServerFlowCore::next_beat() const {
   const bool current = !route_lag_ && std::min(known_sent_, acked_) >= next_;
   const Duration least =
       current ? std::min(kQuietHeartbeat, options_.rarest_heartbeat) : options_.heartbeat;
-  return last_sent_ + std::clamp(idle > 4 * options_.heartbeat ? 4 * idle : idle, least,
-                                 options_.rarest_heartbeat);
+  const Duration pause =
+      std::clamp(idle > 4 * options_.heartbeat ? 4 * idle : idle, least, options_.rarest_heartbeat);
+  return std::max(last_sent_ + pause, ride_.waits_until());
 }
 
 void ServerFlowCore::CheckInvariants() const {

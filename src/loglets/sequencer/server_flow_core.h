@@ -17,6 +17,7 @@
 
 #include "base/send_window.h"
 #include "base/time.h"
+#include "loglets/on_nodes/flow_limits.h"
 #include "loglets/on_nodes/notice_window.h"
 #include "loglets/sequencer/batch_log_core.h"
 #include "loglets/sequencer/messages.h"
@@ -24,9 +25,10 @@
 namespace vlog::loglets::sequencer {
 
 struct FlowOptions {
-  size_t window = 4;               // requests with batches that are unanswered
-  size_t window_bytes = 4 << 20;   // of bodies in them
-  size_t request_bytes = 1 << 20;  // of bodies in one of them; a larger batch goes alone
+  size_t window = 4;                             // requests with batches that are unanswered
+  size_t window_bytes = on_nodes::kWindowBytes;  // of bodies in them
+  size_t request_bytes =
+      on_nodes::kRequestBytes;  // of bodies in one of them; a larger batch goes alone
   Duration retry = std::chrono::milliseconds(20);        // before a new hello after a refusal
   Duration full_retry = std::chrono::milliseconds(250);  // the same where the disk is full
   // When idle; then after ever longer pauses, up to the rarest. So a loglet that nobody
@@ -134,8 +136,7 @@ class ServerFlowCore {
   Instant last_sent_;
   Instant last_news_;  // the last request that told anything new
   Offset committed_;
-  Instant committed_at_;
-  uint64_t prompt_ = 0;  // requests in a row that followed a commit at once
+  on_nodes::NoticeRide ride_;
   Instant push_at_ = Instant::Max();
   bool waiters_ = false;  // at the server
   bool full_ = false;
