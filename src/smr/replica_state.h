@@ -98,7 +98,7 @@ struct ClockState {
 
 struct StoreState {
   [[nodiscard]] bool is_whole() const { return phase == StorePhase::kWhole; }
-  void StartWorkers(env::Env& env, bool durable);  // throws like std::thread
+  void StartWorkers(env::Env& env, bool durable);  // see env::StartThreads()
 
   std::unique_ptr<env::Worker> worker;
   std::unique_ptr<env::Worker> persister;         // only for a durable store

@@ -51,7 +51,7 @@ class Reader {
   // Next().
   Task<Status> AwaitMore(Instant deadline = Instant::Max());
   // Ends the AwaitMore() that is under way with kDeadlineExceeded: at once if the loglet pushes its
-  // records, and otherwise within five seconds.
+  // records, and otherwise within 200 ms.
   void StopWaiting();
   Lsn position() const { return next_; }
   // Goes on at `to`: whoever asks for it has what lies below. REQUIRES: to >= position(); neither
