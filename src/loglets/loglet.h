@@ -65,6 +65,9 @@ inline Status OffsetAhead() {
   return absl::InvalidArgumentError("out of order: the expected offset is beyond the tail");
 }
 
+// See Loglet::EndWaits().
+inline Status WaitEnded() { return absl::DeadlineExceededError("the wait for the tail was ended"); }
+
 struct Subscriber;
 class Subscription;
 
@@ -146,6 +149,12 @@ class Loglet {
   virtual Task<StatusOr<Sealed>> SealEarly(std::string proposal) {
     return Seal(std::move(proposal));
   }
+
+  // Optional. EndWaits() makes every AwaitTail() that was called before it return soon, with
+  // kDeadlineExceeded unless it has a result. Without it, an idle reader waits in short pieces, so
+  // that it does not hold up a close.
+  virtual bool ends_waits() const { return false; }
+  virtual void EndWaits() {}
 };
 
 }  // namespace vlog::loglets

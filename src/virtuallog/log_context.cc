@@ -381,6 +381,7 @@ Task<void> LogContext::Close() {
   closing_ = true;
   changed_.NotifyAll();
   read_aheads().Close();
+  for (auto& [id, loglet] : open_) loglet->EndWaits();
   metastore_.EndWaits(log_);
   budget().refreshes->Release(log_);
   budget().recoveries->Release(log_);

@@ -114,6 +114,7 @@ Task<Status> Reader::AwaitMore(Instant deadline) {
 void Reader::StopWaiting() {
   stops_waiting_ = true;
   if (ahead_ != nullptr) ahead_->changed().NotifyAll();
+  if (const auto loglet = std::exchange(polled_, {}).lock()) loglet->EndWaits();
 }
 
 void Reader::SkipTo(Lsn to) {
@@ -179,9 +180,9 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
     co_return co_await ReadSegment(loglet, segment, limit);
   } else {
     transfer_ = nullptr;
-    // A loglet's wait cannot be interrupted, so StopWaiting() takes effect within 200 ms.
+    polled_ = loglet;
     const Instant tick = async::TickAfter(context_.env().scheduler().Now() + async::kTickPeriod);
-    if (what == What::kLook) deadline = std::min(deadline, tick);
+    if (what == What::kLook && !loglet->ends_waits()) deadline = std::min(deadline, tick);
     waited = co_await Poll(loglet, segment, deadline);
   }
   VLOG_CO_RETURN_IF_ERROR(waited);

@@ -51,7 +51,7 @@ class Reader {
   // Next().
   Task<Status> AwaitMore(Instant deadline = Instant::Max());
   // Ends the AwaitMore() that is under way with kDeadlineExceeded: at once if the loglet pushes its
-  // records, and otherwise within 200 ms.
+  // records or can end its waits, and otherwise within 200 ms.
   void StopWaiting();
   Lsn position() const { return next_; }
   // Goes on at `to`: whoever asks for it has what lies below. REQUIRES: to >= position(); neither
@@ -103,6 +103,7 @@ class Reader {
   std::optional<Instant> behind_since_;  // while a committed record is being pushed
   bool check_failed_ = false;            // its own last tail check
   bool stops_waiting_ = false;
+  std::weak_ptr<loglets::Loglet> polled_;  // in the last wait without a subscription
 };
 
 }  // namespace vlog::virtuallog

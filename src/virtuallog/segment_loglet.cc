@@ -19,7 +19,7 @@ constexpr Duration kBound = std::chrono::milliseconds(250);
 // For answers that are on their way while the end is learnt: a sequencer answers what it has taken
 // before anybody hears of the seal.
 constexpr Duration kGrace = std::chrono::milliseconds(5);
-// A wait for the tail that nobody needs any more ends within this.
+// A wait for the tail that nobody needs any more ends within this, if the loglet cannot end it.
 constexpr Duration kPiece = std::chrono::milliseconds(500);
 
 Status Ended() {
@@ -80,6 +80,7 @@ void SegmentLoglet::ChainChanged() {
   ended_ = true;
   end_ = EndIn(*chain, segment_);
   for (auto& [number, over] : races_) over->NotifyAll();
+  EndWaits();
   if (flights_->empty()) return;
   async::Scheduler& scheduler = context_.env().scheduler();
   scheduler.StartTimer(scheduler.Now() + context_.round_trip().Needed().Exchange(kGrace),
@@ -202,11 +203,13 @@ Task<StatusOr<Tail>> SegmentLoglet::AwaitTail(Offset beyond, Instant deadline) {
   async::Scheduler& scheduler = context_.env().scheduler();
   while (!ended_) {
     std::shared_ptr<Loglet> loglet = loglet_;
-    Instant until = std::min(deadline, scheduler.Now() + context_.round_trip().Nested(kPiece));
+    const bool whole = loglet->ends_waits() && !context_.closing();
+    Instant until = deadline;
+    if (!whole) until = std::min(until, scheduler.Now() + context_.round_trip().Nested(kPiece));
     Task<StatusOr<Tail>> call = loglet->AwaitTail(beyond, until);
     std::optional<StatusOr<Tail>> tail = co_await Race<Tail>(loglet, std::move(call));
     if (!tail) break;
-    bool over = !absl::IsDeadlineExceeded(tail->status()) || scheduler.Now() >= deadline;
+    bool over = whole || !absl::IsDeadlineExceeded(tail->status()) || scheduler.Now() >= deadline;
     if (over) co_return *std::move(tail);
   }
   co_return SealedTail();

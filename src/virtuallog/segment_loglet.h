@@ -67,6 +67,8 @@ class SegmentLoglet final : public loglets::Loglet,
   // Returns when those have ended, whatever their results.
   Task<void> AwaitFullSeals();
   bool takes_early_appends() override { return loglet_->takes_early_appends(); }
+  bool ends_waits() const override { return loglet_->ends_waits(); }
+  void EndWaits() override { loglet_->EndWaits(); }
   bool pushes() const override { return loglet_->pushes(); }
   std::shared_ptr<loglets::Subscription> Subscribe(const loglets::Subscriber& subscriber) override {
     return pushes() && !intended_ && HomeNow() == home_ ? loglet_->Subscribe(subscriber) : nullptr;

@@ -179,6 +179,29 @@ TEST_CASE("Idle: a sleeping replica does not hold up the close of a directory") 
   env->Crash();
 }
 
+TEST_CASE("Idle: a replica in a directory does not poll") {
+  env::SimWorld world(1);
+  env::SimDiskImage image(world);
+  const auto env = std::make_shared<env::SimEnv>(world, image, "host");
+  const auto run = [&](auto task) { return RunTask(world, *env, std::move(task)).value().value(); };
+  const auto directory = run(embedded::Directory::OpenOn(env, {}));
+  const auto wake_ups = [&] {
+    (void)RunTask(world, *env, env->scheduler().Sleep(seconds(30)));
+    std::set<Instant> moments;
+    world.SetStepHook([&](env::LifeId) { moments.insert(world.now()); });
+    (void)RunTask(world, *env, env->scheduler().Sleep(seconds(60)));
+    world.SetStepHook(nullptr);
+    return moments.size();
+  };
+  virtuallog::SharedLog* log = run(directory->OpenLog("a", true));
+  const size_t without = wake_ups();
+  Counter counter;
+  const auto replica = run(smr::Replica::Start(*log, counter, {}));
+  CHECK(wake_ups() < without + 60);  // a poll at each tick would add 300
+  CHECK(run(replica->Propose("a")) == "1");
+  env->Crash();
+}
+
 TEST_CASE("Notices: they ride on the appends of a busy writer, also on a slow disk") {
   const std::string kind = GENERATE("sequencer", "raft", "paxos");
   const Duration fsync = milliseconds(GENERATE(1, 5));

@@ -33,9 +33,10 @@ class EngineLoglet final : public Loglet, public std::enable_shared_from_this<En
   Offset TailHint() override { return state_->head().tail; }
   Task<void> RefreshTailHint() override { (void)co_await CheckTail(); }
   Task<StatusOr<Tail>> AwaitTail(Offset beyond, Instant deadline) override {
-    auto self = shared_from_this();
-    co_return co_await state_->AwaitTail(beyond, deadline);
+    return Await(state_, beyond, deadline, state_->waits_ended());
   }
+  bool ends_waits() const override { return true; }
+  void EndWaits() override { state_->EndWaits(); }
 
   Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override {
     auto self = shared_from_this();
@@ -53,6 +54,11 @@ class EngineLoglet final : public Loglet, public std::enable_shared_from_this<En
   }
 
  private:
+  static Task<StatusOr<Tail>> Await(std::shared_ptr<LogletState> state, Offset beyond,
+                                    Instant deadline, uint64_t waits_ended) {
+    co_return co_await state->AwaitTail(beyond, deadline, waits_ended);
+  }
+
   Task<StatusOr<Tail>> ReadTail() {
     StatusOr<View> view = co_await state_->Read();
     VLOG_CO_RETURN_IF_ERROR(view);

@@ -109,12 +109,19 @@ Task<StatusOr<Sealed>> LogletState::Seal(std::string proposal) {
   }
 }
 
-Task<StatusOr<Tail>> LogletState::AwaitTail(Offset beyond, Instant deadline) {
+void LogletState::EndWaits() {
+  ++waits_ended_;
+  if (watch_ != nullptr) watch_->Hint();
+}
+
+Task<StatusOr<Tail>> LogletState::AwaitTail(Offset beyond, Instant deadline,
+                                            std::optional<uint64_t> waits_ended) {
   if (watch_ == nullptr) {
     std::vector<std::string> watched = {keys.head, keys.seal};
     watch_ = std::make_unique<engine::KeyWatch>(engine, env.scheduler(), watched);
   }
   while (head_.tail <= beyond) {
+    if (waits_ended.value_or(waits_ended_) != waits_ended_) co_return WaitEnded();
     uint64_t hints = watch_->hints();
     StatusOr<View> view = co_await Read();
     if (!view.ok() && !absl::IsUnavailable(view.status())) co_return view.status();

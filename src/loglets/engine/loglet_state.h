@@ -43,7 +43,11 @@ class LogletState {
   // The same, but it creates the loglet first unless it is dead.
   Task<StatusOr<View>> ReadCreated(std::vector<std::string> extra = {});
   Task<StatusOr<Sealed>> Seal(std::string proposal);
-  Task<StatusOr<Tail>> AwaitTail(Offset beyond, Instant deadline);
+  // It also ends once waits_ended() differs from `waits_ended`, if that is given.
+  Task<StatusOr<Tail>> AwaitTail(Offset beyond, Instant deadline,
+                                 std::optional<uint64_t> waits_ended = std::nullopt);
+  void EndWaits();
+  uint64_t waits_ended() const { return waits_ended_; }
 
   // For a transaction whose effect the caller reads afterwards: OK unless it is worth nothing to
   // read and try again. `errors` counts the caller's failed attempts.
@@ -74,6 +78,7 @@ class LogletState {
   Head head_;
   TrimState trim_;
   Status lost_;
+  uint64_t waits_ended_ = 0;
   std::unique_ptr<engine::KeyWatch> watch_;  // from the first wait on
 };
 

@@ -179,9 +179,10 @@ Task<StatusOr<Tail>> LocalLoglet::CheckTail() {
   co_return Tail{TailHint(), durable().sealed()};
 }
 
-Task<StatusOr<Tail>> LocalLoglet::AwaitTail(Offset beyond, Instant deadline) {
+Task<StatusOr<Tail>> LocalLoglet::Await(Offset beyond, Instant deadline, uint64_t waits_ended) {
   while (!gone_ && TailHint() <= beyond && !durable().sealed()) {
     VLOG_CO_RETURN_IF_ERROR(journal_.status());
+    if (waits_ended != waits_ended_) co_return WaitEnded();
     Status waited = co_await changed_.Wait(deadline);
     VLOG_CO_RETURN_IF_ERROR(waited);
   }

@@ -25,7 +25,14 @@ class LocalLoglet final : public Loglet, public std::enable_shared_from_this<Loc
   bool appends_conditionally() const override { return true; }
   Task<StatusOr<Tail>> CheckTail() override;
   Offset TailHint() override { return Offset(durable().end()); }
-  Task<StatusOr<Tail>> AwaitTail(Offset beyond, Instant deadline) override;
+  Task<StatusOr<Tail>> AwaitTail(Offset beyond, Instant deadline) override {
+    return Await(beyond, deadline, waits_ended_);
+  }
+  bool ends_waits() const override { return true; }
+  void EndWaits() override {
+    ++waits_ended_;
+    changed_.NotifyAll();
+  }
   Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override;
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Offset TrimHint() override { return Offset(durable().trim()); }
@@ -43,6 +50,7 @@ class LocalLoglet final : public Loglet, public std::enable_shared_from_this<Loc
 
  private:
   const LocalState& durable() const;
+  Task<StatusOr<Tail>> Await(Offset beyond, Instant deadline, uint64_t waits_ended);
   void AppendSeal(std::string proposal, Offset at_least, storage::AppendDone done);
   void Finish(Offset offset, StatusOr<Offset> result, AppendDone done);
   void RollBack();
@@ -67,6 +75,7 @@ class LocalLoglet final : public Loglet, public std::enable_shared_from_this<Loc
   std::vector<std::pair<Batch, AppendDone>> deferred_;  // judged again after each write
 
   async::Event changed_;
+  uint64_t waits_ended_ = 0;  // the calls of EndWaits()
 };
 
 // The result of a journal read as the contract says it.
