@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "archive/connect.h"
 #include "c/vlog.h"
+#include "env/start_threads.h"
 #include "store/blocking_log.h"
 
 struct vlog_log {
@@ -51,7 +52,7 @@ int Run(vlog_error* error, Call call) noexcept {
   } catch (const std::length_error&) {
     return Tell(VLOG_INVALID_ARGUMENT, "the requested size is too large to allocate", error);
   } catch (const std::system_error& no_thread) {
-    return Tell(VLOG_RESOURCE_EXHAUSTED, no_thread.what(), error);
+    return Tell(env::ThreadRefused(no_thread), error);
   } catch (const std::exception& unexpected) {
     return Tell(VLOG_UNKNOWN, unexpected.what(), error);
   } catch (...) {

@@ -9,6 +9,12 @@
 
 namespace vlog::env {
 
+inline Status ThreadRefused(const std::system_error& error) {
+  return absl::ResourceExhaustedError(
+      "cannot start a thread (" + std::string(error.what()) +
+      "); raise the process's limits on threads and memory, or open fewer stores and replicas");
+}
+
 // Runs `start`. kResourceExhausted: the system has refused one of its threads.
 template <typename Start>
 Status StartThreads(Start start) {
@@ -16,9 +22,7 @@ Status StartThreads(Start start) {
     start();
     return absl::OkStatus();
   } catch (const std::system_error& error) {
-    return absl::ResourceExhaustedError(
-        "cannot start a thread (" + std::string(error.what()) +
-        "); raise the process's limits on threads and memory, or open fewer stores and replicas");
+    return ThreadRefused(error);
   }
 }
 

@@ -4,12 +4,14 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <optional>
 #include <utility>
 
 #include "async/task_group.h"
 #include "base/user_text.h"
 #include "crash_report.h"
 #include "env/real/real_env.h"
+#include "env/start_threads.h"
 #include "stop_signals/stop_signals.h"
 
 namespace vlog::kv_program {
@@ -108,8 +110,11 @@ ExitCode Run(std::unique_ptr<blocking::StoreHome> home, std::string log,
              kv::ServerOptions options) {
   std::signal(SIGHUP, SIG_IGN);
   boost::asio::io_context loop(1);
-  Program program(loop, std::move(home), std::move(log), std::move(options));
-  return program.Run();
+  std::optional<Program> program;
+  const Status started = env::StartThreads(
+      [&] { program.emplace(loop, std::move(home), std::move(log), std::move(options)); });
+  if (!started.ok()) Say(Message(started));
+  return started.ok() ? program->Run() : kFailed;
 }
 
 }  // namespace vlog::kv_program

@@ -11,6 +11,7 @@
 #include "config/stores.h"
 #include "config/values.h"
 #include "env/real/text_file.h"
+#include "env/start_threads.h"
 #include "program.h"
 #include "recovery.h"
 #include "registry/programs.h"
@@ -234,7 +235,10 @@ int Main(int argc, char** argv) {
     return Complain((unknown.empty() ? error.what() : unknown) +
                     "\n  'vlogd --help' lists the flags and shows how to begin");
   }
-  return Run(arguments);
+  int code = kFailed;
+  const Status started = env::StartThreads([&] { code = Run(arguments); });
+  if (!started.ok()) Complain(Message(started));
+  return code;
 }
 
 }  // namespace
