@@ -35,6 +35,8 @@ PASSED, INCOMPLETE, FAILED = "passed", "skipped some or all tests", "FAILED"
 STAMPS = Path("build/passed-parts")
 SKIP_STATUS = 3
 COMMAND_TIMEOUT = "3h"  # ends a command that hangs, unless SEEDS asks for a longer run
+FAILURE_LINES, MOST_FAILURES = 25, 3  # in the summary, because a log may show only its end
+failures: list[str] = []
 
 
 def say(text: str) -> None:
@@ -135,7 +137,7 @@ def outcome_in(report: Path, part: Part) -> str:
             reasons = re.findall(r"^skipped: .*|test output was removed since", output, re.M) or [""] * skipped
             excused = all(reason.endswith("(environment)") for reason in reasons)
             if not excused and skip_outcome() == FAILED:
-                say(f"{case.attrib['name']} skipped something, or printed too much to tell")
+                failures.append(f"{case.attrib['name']} skipped something, or printed too much to tell: {reasons}")
                 return FAILED
             if skipped or not excused:
                 outcome = INCOMPLETE
@@ -154,6 +156,17 @@ def print_times(report: Path) -> None:
         print(f"{wall[name]:8.1f}{sum(float(user) + float(system) for user, system in seconds):8.1f}  {name}", flush=True)
 
 
+def failures_in(report: Path) -> list[str]:
+    """The name and the last output of each test that has failed."""
+    found = []
+    for case in ElementTree.parse(report).iter("testcase"):
+        if case.get("status") == "fail":
+            last = (case.findtext("system-out") or "").splitlines()[-FAILURE_LINES:]
+            heading = f"failed after {float(case.attrib['time']):.0f} s: {case.attrib['name']}"
+            found.append("\n    ".join([heading, *(line[:200] for line in last)]))
+    return found
+
+
 def run_ctest(parts: list[Part], launcher: list[str]) -> dict[Part, str]:
     folder = "build" if parts[0].preset == "release" else "build-" + parts[0].preset
     report = Path(folder, "results.xml")
@@ -164,10 +177,12 @@ def run_ctest(parts: list[Part], launcher: list[str]) -> dict[Part, str]:
     jobs += "^simulation$" in patterns  # which takes only idle time
     call([*launcher, "ctest", "--test-dir", folder, "--output-on-failure", "--progress",
           "-j", str(jobs), "-R", "|".join(patterns),
-          "--output-junit", report.name, "--test-output-size-passed", "1000000"])
+          "--output-junit", report.name, "--test-output-size-passed", "1000000",
+          "--test-output-size-failed", "1000000"])
     if not report.exists():
         return dict.fromkeys(parts, FAILED)
     print_times(report)
+    failures.extend(failures_in(report))
     call(["tools/list_skips", str(report)])
     return {part: outcome_in(report, part) for part in parts}
 
@@ -249,6 +264,8 @@ def run(parts: list[Part], arguments: argparse.Namespace, outcomes: dict[Part, s
 
 
 def summarize(outcomes: dict[Part, str]) -> None:
+    for failure in failures[:MOST_FAILURES]:
+        print("test: " + failure, flush=True)
     for outcome in (PASSED, INCOMPLETE, FAILED, None):
         if listed := names(part for part in PARTS if outcomes.get(part) == outcome):
             say(f"{outcome or 'not run'}: {listed}")
