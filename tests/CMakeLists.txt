@@ -209,7 +209,7 @@ vlog_test(smr
           scenario/smr_images_test.cc scenario/smr_loss_test.cc scenario/smr_replica_test.cc
           scenario/smr_mistakes_test.cc scenario/smr_slow_test.cc scenario/smr_stored_test.cc
           scenario/smr_database_test.cc scenario/smr_upgrade_test.cc unit/smr_images_test.cc
-          unit/smr_test.cc unit/store_fate_test.cc scenario/smr_restarts_test.cc
+          unit/smr_test.cc unit/store_fate_test.cc scenario/smr_restarts_test.cc unit/planted_bugs_test.cc
   DEPS vlog_scenario vlog_check_machine vlog_harness vlog_machine_suite)
 vlog_test(consume SOURCES scenario/conditional_append_test.cc scenario/consumer_test.cc
           DEPS vlog_harness)

@@ -268,10 +268,11 @@ class Callbacks:
 
 
 def check_machine(make: Callable[[], Machine], commands: Iterable[_ffi.Data], *, seed: int = 1) -> None:
-    """Raises AssertionError if the machines that `make` creates are not deterministic.
+    """Raises AssertionError if the machines that `make` creates break their contract, and names the duty.
 
-    It applies the commands twice, once with snapshots and restarts in between, and compares all results and
-    snapshots. Both runs share this process, so it cannot see a dependence on PYTHONHASHSEED.
+    It applies the commands several times, with snapshots, restarts, upgrades and a reopened store in between, and
+    compares all results and snapshots. The runs share this process, so it cannot see a dependence on PYTHONHASHSEED
+    or on the date.
     """
     callbacks = Callbacks(Session(), check_type(make()))
     errors: list[BaseException] = []

@@ -76,6 +76,7 @@ class Machine {
 
  private:
   friend class Applier;
+  friend struct CheckedVersion;  // for CheckMachine(), which has no log
   uint32_t version_ = 0;
 };
 

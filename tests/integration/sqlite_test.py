@@ -197,8 +197,30 @@ class Examples(embedding_rig.Rig):
                 super().open()
                 return {}
 
+        class Eager(Bank):
+            def change(self, function):
+                return function()
+
+        class Clinging(Bank):
+            def commit(self, rows):
+                super().commit({name: value for name, value in rows.items() if value})
+
+        class Gambler(Bank):
+            def version_enabled(self, before):
+                super().version_enabled(before)
+                self.change(lambda: self.query("UPDATE accounts SET deposits = random()"))
+
+        class Alarmed(Bank):
+            def wakes(self):
+                return 3600.0
+
+            def tick(self, entry):
+                raise ValueError("too late")
+
         numbers, commands = itertools.count(), [b"c %d x 1" % i for i in range(4)]
-        for kind, error in ((Hasty, "discard the rest"), (Forgetful, "rows of its commits")):
+        for kind, error in ((Hasty, "must discard"), (Eager, "must discard"), (Forgetful, "rows of its commits"),
+                            (Clinging, "without the deleted ones"), (Gambler, "upgrade to version 1"),
+                            (Alarmed, "too late")):
             with self.assertRaisesRegex(AssertionError, error):
                 vl.check_machine(lambda kind=kind: kind(self.path(f"{next(numbers)}.db")), commands)
 

@@ -14,9 +14,10 @@ namespace vlog::testing {
 namespace {
 
 // By Pass.
-constexpr std::array<const char*, 4> kPassTexts = {
+constexpr std::array<const char*, 5> kPassTexts = {
     "in a new process with another date", "in a second machine of one process",
-    "when queries run between the commands", "with restarts from snapshots"};
+    "when queries run between the commands", "with restarts from snapshots",
+    "with a store that is reopened"};
 constexpr Duration kShortStuckLimit = std::chrono::milliseconds(500);
 
 // How a new process gets to the present machine.
@@ -84,7 +85,7 @@ std::optional<MachineFinding> TryPasses(const SimMachine& machine, const Machine
     Transcript other = RunPass(machine, script, pass, hung, &output);
     const char* how = kPassTexts.at(static_cast<size_t>(pass));
     absl::StrAppend(&other.why, " (", how, ")");
-    other.CompareWith(plain, how);
+    other.CompareWith(plain, pass, how);
     if (!other.rule.empty()) return MachineFinding{script, pass, other.rule, other.why, output};
   }
   return std::nullopt;
@@ -94,7 +95,8 @@ std::optional<MachineFinding> TryPasses(const SimMachine& machine, const Machine
 
 std::optional<MachineFinding> TryMachine(const SimMachine& machine, const MachineScript& script,
                                          bool hung) {
-  return TryPasses(machine, script, {Pass::kPlain, Pass::kTwice, Pass::kQueries, Pass::kRestarts},
+  return TryPasses(machine, script,
+                   {Pass::kPlain, Pass::kTwice, Pass::kQueries, Pass::kRestarts, Pass::kStore},
                    hung);
 }
 

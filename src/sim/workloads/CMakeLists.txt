@@ -3,7 +3,8 @@ vlog_library(stored_map SOURCES stored_map.cc DEPS vlog_env vlog_smr_machine)
 # Histories of keys that many clients use.
 vlog_library(key_judge SOURCES key_judge.cc DEPS vlog_base)
 # For users' own state machines.
-vlog_library(check_machine SOURCES check_machine.cc machine_driver.cc machine_replay.cc DEPS vlog_smr_machine)
+vlog_library(check_machine SOURCES check_machine.cc machine_driver.cc machine_replay.cc store_trial.cc
+             DEPS vlog_smr_machine)
 # The clients that tests use too.
 vlog_library(testing SOURCES log_workload.cc reader_process.cc redis_client.cc
              DEPS vlog_harness vlog_stored_map)

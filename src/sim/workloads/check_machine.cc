@@ -21,8 +21,14 @@ Status CheckMachine(const std::function<std::unique_ptr<smr::Machine>()>& make,
   }
   const SimMachine machine{std::cref(make), nullptr};
   const Transcript plain = ReplayMachine(machine, script, Pass::kPlain);
-  Transcript found = plain.rule.empty() ? ReplayMachine(machine, script, Pass::kRestarts) : plain;
-  found.CompareWith(plain, "in a second run with restarts");
+  Transcript found{plain.rule, plain.why};
+  for (const auto& [pass, how] : {std::pair(Pass::kPlain, "in a second run"),
+                                  std::pair(Pass::kRestarts, "in a second run with restarts"),
+                                  std::pair(Pass::kStore, "with a store that is reopened")}) {
+    if (!found.rule.empty()) break;
+    found = ReplayMachine(machine, script, pass);
+    found.CompareWith(plain, pass, how);
+  }
   return found.rule.empty() ? absl::OkStatus() : absl::InternalError(found.rule + ": " + found.why);
 }
 

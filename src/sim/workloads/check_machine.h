@@ -1,6 +1,7 @@
-// Finds most ways in which a state machine is not deterministic, for the tests of whoever writes
-// one: it runs twice, once without a break and once with images and restarts in between, and each
-// result and all bytes of the states are compared.
+// Finds most ways in which a state machine breaks its contract, for the tests of whoever writes
+// one. It applies the same commands in several runs: without a break, with snapshots and restarts
+// in between, and with a store that is reopened. It also enables each known version and runs
+// pending timers. Each result and all bytes of the states are compared.
 #ifndef VLOG_SIM_WORKLOADS_CHECK_MACHINE_H_
 #define VLOG_SIM_WORKLOADS_CHECK_MACHINE_H_
 

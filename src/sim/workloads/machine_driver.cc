@@ -6,6 +6,15 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "smr/catch_all.h"
+
+namespace vlog::smr {
+
+struct CheckedVersion {
+  static void Set(Machine& machine, uint32_t version) { machine.version_ = version; }
+};
+
+}  // namespace vlog::smr
 
 namespace vlog::testing {
 namespace {
@@ -13,8 +22,10 @@ namespace {
 // In pieces of other sizes than those that the machine has made.
 class PiecesOf final : public smr::Image {
  public:
-  explicit PiecesOf(std::string_view bytes) : rest_(bytes) {}
+  explicit PiecesOf(std::string_view bytes, Status end = Status())
+      : rest_(bytes), end_(std::move(end)) {}
   StatusOr<std::string> Next() override {
+    if (rest_.empty() && !end_.ok()) return end_;
     std::string piece(rest_.substr(0, size_ *= 3));
     rest_.remove_prefix(piece.size());
     return piece;
@@ -22,12 +33,19 @@ class PiecesOf final : public smr::Image {
 
  private:
   std::string_view rest_;
+  Status end_;
   size_t size_ = 3;
 };
 
-Status CommitIfStored(smr::Machine& machine) {
+std::string ApplyOrTick(smr::Machine& machine, const smr::Entry& entry, bool command) {
+  if (command) return machine.Apply(entry);
+  machine.Tick(entry);
+  return "";
+}
+
+Status CommitIfStored(smr::Machine& machine, const smr::Rows& changed = {}) {
   auto* stored = dynamic_cast<smr::StoredMachine*>(&machine);
-  return stored == nullptr ? absl::OkStatus() : stored->Commit(smr::Rows());
+  return stored == nullptr ? absl::OkStatus() : stored->Commit(changed);
 }
 
 }  // namespace
@@ -89,11 +107,54 @@ std::string MachineDriver::Feed(smr::Machine& machine, const smr::Entry& entry,
                                 bool command) const {
   std::string result;
   Guard(EntryText(entry, command), [&] {
-    if (command) result = machine.Apply(entry);
-    if (!command) machine.Tick(entry);
+    result = ApplyOrTick(machine, entry, command);
     return CommitIfStored(machine);
   });
   return result;
+}
+
+std::string MachineDriver::Apply(smr::Machine& machine, const smr::Entry& entry,
+                                 bool command) const {
+  std::string result;
+  Guard(EntryText(entry, command), [&] {
+    result = ApplyOrTick(machine, entry, command);
+    return absl::OkStatus();
+  });
+  return result;
+}
+
+void MachineDriver::Enable(smr::Machine& machine, uint32_t version) const {
+  const uint32_t before = machine.version();
+  SetVersion(machine, version);
+  Guard(absl::StrCat("the upgrade from version ", before, " to ", version), [&] {
+    machine.VersionEnabled(before);
+    return absl::OkStatus();
+  });
+}
+
+void MachineDriver::Rebase(smr::Machine& machine, Duration delta) const {
+  Guard("setting the log's clock back", [&] {
+    machine.Rebased(delta);
+    return absl::OkStatus();
+  });
+}
+
+void MachineDriver::Commit(smr::Machine& machine, const std::string& after,
+                           const smr::Rows& changed) const {
+  Guard("the commit after " + after, [&] { return CommitIfStored(machine, changed); });
+}
+
+WallTime MachineDriver::Wakes(const smr::Machine& machine) const {
+  WallTime wakes{INT64_MAX};
+  Guard("wakes()", [&] {
+    wakes = machine.wakes();
+    return absl::OkStatus();
+  });
+  return wakes;
+}
+
+void MachineDriver::SetVersion(smr::Machine& machine, uint32_t version) {
+  smr::CheckedVersion::Set(machine, version);
 }
 
 void MachineDriver::Query(smr::Machine& machine, uint64_t random) const {
@@ -135,18 +196,19 @@ std::unique_ptr<smr::Image> MachineDriver::FreezeDigest(smr::Machine& machine) c
 }
 
 MachineDriver::Saved MachineDriver::Save(smr::Machine& machine) const {
-  Saved saved{BytesOf(Freeze(machine)), std::nullopt};
+  Saved saved{BytesOf(Freeze(machine)), std::nullopt, machine.version()};
   if (!machine.has_comparable_images()) saved.digest = StateOf(machine);
   return saved;
 }
 
-void MachineDriver::Load(smr::Machine& machine, const Saved& saved) const {
+void MachineDriver::Load(smr::Machine& machine, const Saved& saved, const smr::Rows& rows) const {
   PiecesOf pieces(saved.bytes);
+  SetVersion(machine, saved.version);
   Status loaded = absl::CancelledError("it has thrown an exception");
   Guard("loading its own snapshot", [&] {
     loaded = machine.Load(pieces);
     if (loaded.ok()) (void)machine.wakes();
-    return loaded.ok() ? CommitIfStored(machine) : loaded;
+    return loaded.ok() ? CommitIfStored(machine, rows) : loaded;
   });
   if (!loaded.ok()) return;
   Compare("the state after a snapshot was loaded", StateOf(machine), saved.state(),
@@ -154,26 +216,11 @@ void MachineDriver::Load(smr::Machine& machine, const Saved& saved) const {
   CheckInvariant(machine, "after a snapshot was loaded");
 }
 
-void MachineDriver::CheckStore(smr::Machine& machine, const smr::Entry& entry) const {
-  auto* stored = dynamic_cast<smr::StoredMachine*>(&machine);
-  if (stored == nullptr || !stored->has_durable_store()) return;
-  const std::string name = "last";
-  const std::string row("\0\xff row", 6);
-  const std::string before = StateOf(machine);
-  Guard("reopening the store after " + EntryText(entry, /*command=*/true), [&] {
-    Status done = stored->Commit({{name, row}});
-    if (done.ok()) done = stored->Persist();
-    VLOG_RETURN_IF_ERROR(done);
-    if (entry.time >= stored->wakes()) stored->Tick({entry.lsn, entry.time, ""});
-    (void)stored->Apply(entry);
-    StatusOr<smr::Rows> rows = stored->Open();
-    VLOG_RETURN_IF_ERROR(rows);
-    Compare("a committed row after the store was reopened", (*rows)[name], row,
-            "; the store must return the rows of its commits");
-    return stored->Commit({{name, ""}});
-  });
-  Compare("the state after the store was reopened", StateOf(machine), before,
-          "; the store must keep what was committed, and discard the rest");
+void MachineDriver::LoadInPart(smr::Machine& machine, const Saved& saved, size_t bytes) {
+  PiecesOf pieces(std::string_view(saved.bytes).substr(0, bytes),
+                  absl::DataLossError("the checker has interrupted this load"));
+  SetVersion(machine, saved.version);
+  smr::CallMachine("Load", [&] { return machine.Load(pieces); }).IgnoreError();
 }
 
 void MachineDriver::CheckInvariant(const smr::Machine& machine, const std::string& when) const {
@@ -185,9 +232,9 @@ void MachineDriver::CheckInvariant(const smr::Machine& machine, const std::strin
 }
 
 void MachineDriver::Compare(const std::string& what, std::string_view found,
-                            std::string_view expected, const std::string& note) const {
-  if (found != expected)
-    fail_(kReplicasDiffer, what + " is " + DifferenceText(found, expected) + note);
+                            std::string_view expected, const std::string& note,
+                            const char* rule) const {
+  if (found != expected) fail_(rule, what + " is " + DifferenceText(found, expected) + note);
 }
 
 }  // namespace vlog::testing

@@ -29,8 +29,17 @@ class MachineDriver {
 
   std::unique_ptr<smr::Machine> Make() const;
   std::string NewCommand(uint64_t random) const;
-  // Applies a command or a tick.
+  // Applies a command or a tick, and commits it.
   std::string Feed(smr::Machine& machine, const smr::Entry& entry, bool command) const;
+  // These change the state and do not commit it.
+  std::string Apply(smr::Machine& machine, const smr::Entry& entry, bool command) const;
+  void Enable(smr::Machine& machine, uint32_t version) const;
+  void Rebase(smr::Machine& machine, Duration delta) const;
+  // Does nothing for a machine without a store.
+  void Commit(smr::Machine& machine, const std::string& after, const smr::Rows& changed = {}) const;
+  WallTime Wakes(const smr::Machine& machine) const;
+  // As a replica does before a load, and after it has opened a store.
+  static void SetVersion(smr::Machine& machine, uint32_t version);
   void Query(smr::Machine& machine, uint64_t random) const;
   // Null after a failure, for which BytesOf() gives "".
   std::unique_ptr<smr::Image> Freeze(smr::Machine& machine) const;
@@ -43,21 +52,21 @@ class MachineDriver {
   struct Saved {
     std::string bytes;
     std::optional<std::string> digest;  // if the bytes are not comparable
+    uint32_t version = 0;
     const std::string& state() const { return digest ? *digest : bytes; }
   };
   Saved Save(smr::Machine& machine) const;
-  // Also checks that the machine then has the same state, and its invariant.
-  void Load(smr::Machine& machine, const Saved& saved) const;
-  // Checks that a durable store keeps a committed row, and drops `entry`, which it does not commit.
-  // REQUIRES: no image of the machine exists.
-  void CheckStore(smr::Machine& machine, const smr::Entry& entry) const;
+  // Commits `rows` with the loaded state. Also checks that the machine then has the same state, and
+  // its invariant.
+  void Load(smr::Machine& machine, const Saved& saved, const smr::Rows& rows = {}) const;
+  // A load whose snapshot ends with an error after `bytes`. The machine may fail in any way.
+  static void LoadInPart(smr::Machine& machine, const Saved& saved, size_t bytes);
   void CheckInvariant(const smr::Machine& machine, const std::string& when) const;
   void Compare(const std::string& what, std::string_view found, std::string_view expected,
-               const std::string& note = "") const;
-
- private:
+               const std::string& note = "", const char* rule = kReplicasDiffer) const;
   void Guard(const std::string& what, absl::FunctionRef<Status()> call) const;
 
+ private:
   const SimMachine user_;
   const Fail fail_;
 };

@@ -29,18 +29,22 @@ enum class Pass : char {
   kTwice,     // the second machine sees what the first has left in globals
   kQueries,   // between the entries
   kRestarts,  // from snapshots, in new machines; only the latest machine is in use
+  kStore,     // several entries in each commit, with the checks of StoreTrial
 };
 
 struct Transcript {
   std::string rule;  // as in RunReport; "": the machine has not failed
   std::string why;
-  std::vector<std::pair<std::string, std::string>> seen = {};  // how to report each, and its value
+  // How to report each, and its value. Both are empty where this pass could not look.
+  std::vector<std::pair<std::string, std::string>> seen = {};
 
-  // Fails at the first difference, unless it has failed already. `how` describes its own pass.
-  void CompareWith(const Transcript& plain, const std::string& how);
+  // Fails at the first difference, unless it has failed already. `how` describes its own `pass`.
+  void CompareWith(const Transcript& plain, Pass pass, const std::string& how);
 };
 
-// `on_call` is told what the machine is about to do.
+// After the script, it sets the log's clock back and runs the pending timers. If the machine knows
+// later versions, further machines apply the script while those are enabled. `on_call` is told what
+// the machine is about to do.
 Transcript ReplayMachine(const SimMachine& machine, const MachineScript& script, Pass pass,
                          const std::function<void(const std::string&)>& on_call = nullptr);
 
