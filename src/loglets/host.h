@@ -23,6 +23,9 @@
 
 namespace vlog::loglets {
 
+// What a node logs for HostContext::protocol_failed.
+inline constexpr char kProtocolFailed[] = "a replication protocol has failed";
+
 // What a node gives to the kinds that it hosts. All of it outlives the host.
 struct HostContext {
   env::Env& env;
@@ -42,7 +45,7 @@ struct HostContext {
   std::shared_ptr<CacheBudget> cache = std::make_shared<CacheBudget>();  // one for the whole node
   // A client may be waiting for this log. May be null.
   std::function<void(const std::string& log)> awaited = {};
-  // Reports a stall or a mistake of a loglets::Replicator. May be null.
+  // Reports a stall of a loglets::Replicator. May be null.
   std::function<void(const LogletId& id, const std::string& what)> stalled = {};
   std::vector<std::string> added_types = {};     // that this node serves beside the built-in ones
   std::shared_ptr<Histogram> commit_nanos = {};  // may be null
@@ -52,6 +55,8 @@ struct HostContext {
   std::function<void(const LogletId& id, NodeId from)> elected = {};
   // This node has given up the leadership, because it has committed nothing. May be null.
   std::function<void(const LogletId& id)> gave_up = {};
+  // Reports a definite error of a loglets::Replicator, such as an exception. Null: `stalled` does.
+  std::function<void(const LogletId& id, const std::string& what)> protocol_failed = {};
 
   // Whether so many bytes of re-replicated records may be written. kResourceExhausted.
   Status CheckCopyRoom(size_t bytes) const {

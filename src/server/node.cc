@@ -35,6 +35,7 @@ Node::Node(env::Env& env, NodeOptions options, Logger log)
       engine_driver_(std::move(options.engine_driver)),
       archive_driver_(std::move(options.archive_driver)),
       on_stall_(std::move(options.on_stall)),
+      on_protocol_error_(options.on_protocol_error ? options.on_protocol_error : on_stall_),
       log_(std::move(log)),
       started_(env.scheduler().Now()),
       dispatcher_(env),

@@ -69,6 +69,8 @@ struct NodeOptions {
   engine::Driver engine_driver = nullptr;                 // for engine.url
   keep::Driver archive_driver = nullptr;                  // for [stores]
   std::function<void(const std::string&)> on_stall = {};  // as HostContext::stalled
+  // As HostContext::protocol_failed. Null: `on_stall` is called instead.
+  std::function<void(const std::string&)> on_protocol_error = {};
 };
 
 // Checks the files in tls.dir, if it is set, and takes cluster.id from the certificate. An error
@@ -202,6 +204,7 @@ class Node {
   const engine::Driver engine_driver_;
   const keep::Driver archive_driver_;
   const decltype(NodeOptions::on_stall) on_stall_;
+  const decltype(NodeOptions::on_protocol_error) on_protocol_error_;
   Logger log_;
   const Instant started_;
   bool serving_ = false;

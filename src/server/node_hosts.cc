@@ -52,6 +52,10 @@ void Node::MakeHosts() {
                    {{"loglet", ToString(id)}, {"reason", what}});
       if (on_stall_) on_stall_(what);
     };
+    context.protocol_failed = [this](const LogletId& id, const std::string& what) {
+      log_.Error(loglets::kProtocolFailed, {{"loglet", ToString(id)}, {"reason", what}});
+      if (on_protocol_error_) on_protocol_error_(what);
+    };
     context.copy_room = [this] { return CopyRoom().value_or(UINT64_MAX); };
     context.elected = [this](const LogletId& id, NodeId from) {
       NoteLeadership(id.log, from, "an election", /*failover=*/true);

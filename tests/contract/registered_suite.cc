@@ -10,6 +10,11 @@ namespace {
 class NodesAndClient final : public ContractWorld {
  public:
   explicit NodesAndClient(uint64_t seed) : nodes_(seed) { Begin(); }
+  NodesAndClient(const NodesAndClient&) = delete;
+  NodesAndClient& operator=(const NodesAndClient&) = delete;
+  ~NodesAndClient() override {
+    for (const std::string& error : nodes_.TakeProtocolErrors()) FAIL_CHECK(error);
+  }
 
   [[nodiscard]] std::string name() const override { return "simulated"; }
   env::Env& env() override { return client_->env; }

@@ -3,6 +3,9 @@
 
 import json
 import os
+import pathlib
+import signal
+import subprocess
 
 import fixture
 
@@ -42,6 +45,7 @@ class Bench(fixture.Cluster):
         self.assertEqual(verdict["acked"], verdict["read"])
         self.assertEqual(verdict["failed"], 0)
         self.assertEqual(sum(run["acked"]), verdict["acked"])
+        run["events"] = [event for event in run["events"] if not event.get("observed")]
         kinds = [event["kind"] for event in run["events"]]
         self.assertEqual(kinds[:3], ["swap", "swap", "kill"])
         for event in run["events"][:3]:
@@ -105,6 +109,38 @@ class Bench(fixture.Cluster):
         with open(self.path("plan.vlog"), "w") as file:
             print(*lines, sep="\n", file=file)
         return "bench", "--plan", self.path("plan.vlog"), "--json", self.path("run.json")
+
+    def test_a_crash_of_a_node_fails_the_run_even_if_the_plan_kills_it_later(self):
+        plan = self.plan("log sequencer, led by 3", "delay 0ms", "write 1 writer, 50/s", "5s kill 3 for 100ms", "6s end")
+        with subprocess.Popen([fixture.VLOG, *plan], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                              cwd=self.folder, env={**self.variables(), "TMPDIR": self.temporary}) as bench:
+            next(line for line in bench.stderr if "records/s" in line)
+            children = pathlib.Path(f"/proc/{bench.pid}/task/{bench.pid}/children").read_text().split()
+            for child in children:
+                if "--node-id\0003\0" in pathlib.Path(f"/proc/{child}/cmdline").read_text():
+                    os.kill(int(child), signal.SIGKILL)
+            out, _ = bench.communicate()
+        self.assertEqual(bench.returncode, 1, out)
+        self.assertRegex(out, r"THE RUN FAILED: node 3 was killed by signal 9\n.*INFO")
+        self.assertEqual([event["node"] for event in self.run_file()["events"] if event["kind"] == "exit"], [3])
+
+    def test_a_report_keeps_trimmed_segments_and_lists_unplanned_ones(self):
+        plan = self.plan("log raft", "delay 0ms", "write 1 writer, 200/s", "500ms swap to sequencer",
+                         "1500ms kill leader", "3500ms trim", "4s end")
+        self.assertIn("unplanned segment", self.run_vlog(*plan)[0])
+        run = self.run_file()
+        self.assertEqual([segment["kind"] for segment in run["segments"]][:3], ["raft", "sequencer", "sequencer"])
+        self.assertRegex(run["setup"]["started"], r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
+
+    def test_a_seed_gives_each_type_the_same_faults(self):
+        def faults(kind, seed):
+            plan = self.plan("log " + kind, "delay 0ms", "sometimes pause any for 1..20ms, 10/s", "1s end")
+            self.assertIn(f"--seed {seed} repeats", self.run_vlog(*plan, "--seed", seed)[0])
+            return sorted((event["due_ms"], event["what"]) for event in self.run_file()["events"] if event["kind"] == "pause")
+        first = faults("raft", "5")
+        self.assertGreater(len(first), 2)
+        self.assertEqual(faults("any", "5"), first)
+        self.assertNotEqual(faults("raft", "6"), first)
 
     def test_each_expectation_is_evaluated_or_named(self):
         missed = ["p99 < 1us in busy", "goodput >= 5 MB/s", "requests <= 1"]

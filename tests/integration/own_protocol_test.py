@@ -60,13 +60,24 @@ class OwnProtocol(fixture.Cluster):
         self.assertLess("".join(texts).count("\n"), 100)
 
     def test_the_guide_runs(self):
-        self.assertRegex(self.block("test"), r"(?s)All tests passed.*random: ok, 4 seeds")
+        self.assertRegex(self.block("test"), r"(?s)members.vlog.*All tests passed.*random: ok, 4 seeds")
         self.assertIn("append on chain", self.block("bench"))
         self.block("plot")
         self.assertIn("chain", (self.work / "compare.html").read_text())
         stall = self.block("stall")
         self.assertIn(re.search("The run fails with `(.*?)`", GUIDE)[1], stall)
         self.assertNotIn("swap", stall.split("The smallest scenario")[1])
+
+    def test_an_exception_fails_a_benchmark(self):
+        faulty = shutil.copytree(EXAMPLE, self.top / "faulty")
+        header = faulty / "chain.h"
+        header.write_text(re.sub(r"(void OnAck.*?\{)", r'\1 if (group.Random(100) == 0) throw 1;', header.read_text()))
+        self.run_program("cmake", "-S", faulty, "-B", faulty / "build", f"-DCMAKE_PREFIX_PATH={self.top / 'prefix'}")
+        self.run_program("cmake", "--build", faulty / "build", "--target", "vlogd")
+        shutil.copy(self.work / "build/vlog", faulty / "build")
+        bench = faulty / "build/vlog", "bench", "--time", "2s", "--rate", "500", "--at", "100ms swap to chain"
+        self.assertRegex(self.run_program(*bench, code=None).stdout, r"THE RUN FAILED: node \d logged: .*threw an exception")
+        self.assertNotIn("THE RUN FAILED", self.run_program(*bench, "--allow-protocol-errors", code=None).stdout)
 
     def use_stock_clients(self, tls):
         with self.own_nodes():

@@ -14,7 +14,7 @@ def faults(result):
     for name in ("lost", "twice", "reordered", "foreign", "failed", "unknown", "violations", "low_tails"):
         if verdict.get(name) != 0:
             yield f"{name}: {verdict.get(name, 'not checked')}"
-    events = sorted(result["events"], key=lambda event: event["at_ms"])
+    events = sorted((event for event in result["events"] if event["kind"] != "segment"), key=lambda event: event["at_ms"])
     if not verdict["acked"] or not {"swap", "kill"} <= {event["kind"] for event in events}:
         yield "the run lacks appends, swaps or kills"
     for index, event in enumerate(events):

@@ -56,16 +56,40 @@ struct Echo final : loglets::Replicator {
   }
 };
 
+struct Timid final : Chain {
+  void OnParcel(Group& group, size_t from, const Parcel& parcel) override {
+    if (!group.IsReachable(group.members().size() - 1)) throw std::runtime_error("unreachable");
+    Chain::OnParcel(group, from, parcel);
+  }
+};
+
+struct Overshooter final : Chain {
+  void OnParcel(Group& group, size_t from, const Parcel& parcel) override {
+    group.Send(group.members().size(), parcel);
+    Chain::OnParcel(group, from, parcel);
+  }
+};
+
+// Shares a parcel among the objects of all members.
+struct Thief final : Chain {
+  void OnParcel(Group& group, size_t /*from*/, const Parcel& parcel) override {
+    std::optional<Parcel>& shared = Chaos::Pile<Parcel>::stolen;
+    if (group.self() == 0) shared = parcel;
+    if (group.self() + 1 < group.members().size()) group.Send(group.self() + 1, *shared);
+  }
+};
+
 const bool kRegistered =
     Add<Chain>("chain").ok() && Add<Careful>("careful").ok() && Add<Mute>("mute").ok() &&
     Add<Thrower>("thrower").ok() && Add<Hoarder>("hoarder").ok() && Add<Chaos>("chaos").ok() &&
     Add<Forgetful>("forgetful").ok() && Add<Gossip>("gossip").ok() && Add<Star>("star").ok() &&
-    Add<Echo>("echo").ok() && Add<Relays<2>>("relays").ok();
+    Add<Echo>("echo").ok() && Add<Timid>("timid").ok() && Add<Overshooter>("overshooter").ok() &&
+    Add<Thief>("thief").ok() && Add<Relays<2>>("relays").ok();
 
 RunReport Play(const std::string& kind, const std::string& rest, uint64_t seed = 1,
-               bool allow_stalls = false) {
+               bool faulty = false) {
   RunOptions options;
-  options.kinds.allow_stalls = allow_stalls;
+  options.kinds.allow_stalls = options.kinds.allow_protocol_errors = faulty;
   Chaos::Pile<Parcel>::stolen.reset();
   Chaos::Pile<Ack>::stolen.reset();
   const auto parsed = scenario::ParseScenario("log " + kind + "\n" + rest, "a.vlog");
@@ -96,7 +120,7 @@ TEST_CASE("Protocols: one that drops, repeats and misroutes loses no record") {
                "write 3 writers, 1..2000 B, 300/s\nread 2 readers\nevery 400ms swap to " + kind +
                "\nsometimes crash any for 20..300ms, 1/s\nsometimes cut any for 0.1..0.5s, "
                "0.5/s\n3s end\n",
-           seed, /*allow_stalls=*/true);
+           seed, /*faulty=*/true);
   CHECK(report.why.empty());
   CHECK(report.acked > 100);
 }
@@ -151,10 +175,22 @@ TEST_CASE("Protocols: the simulator explains a stall") {
       {{"mute", "100 B", "has stored it, but its Ack has not reached member 0"},
        {"mute-most", "100 B", "which needs 2 acknowledgements"},
        {"forgetful-most", "100 B", "has delivered no Parcel to member 2"},
-       {"thrower", "100 B", "on member 0: it threw an exception: oops"},
        {"hoarder", "1000 KiB", "exceed the memory limit"}}));
   const RunReport report = Play(kind, "write 1 writer, " + load + ", 50/s\n2s end\n");
   CHECK(report.rule == "stall");
+  CHECK_THAT(report.why, Contains(text));
+}
+
+TEST_CASE("Protocols: a definite error fails a run, also during a fault") {
+  const auto [kind, text] = GENERATE(table<std::string, std::string>(
+      {{"thrower", "on member 0: it threw an exception: oops"},
+       {"timid-most", "it threw an exception: unreachable"},
+       {"overshooter-most", "it sent to member 3, but the last member is 2"},
+       {"thief-most", "that another Replicator was given"}}));
+  const RunReport report =
+      Play(kind + ", led by 1",
+           "write 1 writer, 50/s\n1ms kill 3 for 2s\n1s swap to " + kind + "\n3s end\n");
+  CHECK(report.rule == "protocol error");
   CHECK_THAT(report.why, Contains(text));
 }
 

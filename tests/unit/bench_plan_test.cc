@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 #include <cmath>
 
+#include "sim/scenario/agenda.h"
 #include "sim/scenario/parse.h"
 #include "vlog/bench/plan.h"
 #include "vlog/bench/plan_file.h"
@@ -86,13 +87,15 @@ TEST_CASE("Bench plan: all variants run, unless one is chosen") {
 
 TEST_CASE("Bench plan: random moments and messages have their place") {
   Stage stage{std::chrono::seconds(10), true, 3, {"sequencer", "raft"}};
-  stage.draw = [] { return 1 - std::exp(-0.99); };  // just below a second, at 1/s
+  stage.seed = 7;
   std::vector<scenario::TimedEvent> events = {
       *scenario::ParseTimedEvent("sometimes heal, 1/s"),
       *scenario::ParseTimedEvent("when seal reaches 3 heal")};
   StatusOr<std::vector<Action>> planned = PlanActions(events, stage);
   REQUIRE(planned.ok());
-  CHECK(planned->size() == 11);  // ten, and the one that waits
+  const auto agenda = scenario::Agenda(events, 7, stage.kinds, 3).Until(stage.time);
+  REQUIRE(planned->size() == agenda.size() + 1);  // with the one that waits
+  CHECK(planned->back().at == agenda.back().at);
   CHECK(planned->front().when.has_value());
   CHECK(NeedsWires(*planned));
   CHECK_FALSE(KillsOperators(*planned));

@@ -6,12 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "sim/runner/agenda.h"
 #include "sim/runner/coverage.h"
 #include "sim/runner/expectations.h"
+#include "sim/runner/experiment.h"
 #include "sim/runner/play_result.h"
 #include "sim/runner/run_key.h"
 #include "sim/runner/shrink.h"
+#include "sim/scenario/agenda.h"
 #include "sim/scenario/parse.h"
 
 namespace vlog::testing::lab_parts_test {
@@ -33,15 +34,42 @@ std::string Short(const Scenario& scenario) {
 }
 
 TEST_CASE("Agenda: each event is due as its line says") {
-  Scenario scenario = Parsed(
+  const Scenario scenario = Parsed(
       "log raft\n2s kill 1\nevery 700ms swap to raft\nwhen seal reaches 2 kill 2\n"
-      "sometimes heal, 2/s\n2.5s end\n");
-  // Half of all random waits are shorter than log(2) / 2 seconds.
-  std::vector<DueEvent> due = MakeAgenda(scenario, [](size_t) { return 0.5; });
-  std::vector<size_t> order;
-  for (const DueEvent& each : due) order.push_back(each.event);
-  CHECK((order == std::vector<size_t>{3, 3, 1, 3, 3, 1, 3, 0, 3, 1, 3}));
-  CHECK(due.back().at < seconds(3));
+      "sometimes heal, 2/s\n500s end\n");
+  const auto due = scenario::Agenda(scenario.events, 1, {"raft"}, 3).Until(scenario.end);
+  const auto count = [&due](size_t line) {
+    return std::ranges::count(due, line, &scenario::DueEvent::line);
+  };
+  CHECK((std::vector{count(0), count(1), count(2)} == std::vector<ptrdiff_t>{1, 714, 0}));
+  CHECK((count(3) > 900 && count(3) < 1100));
+  CHECK(std::ranges::is_sorted(due, {}, &scenario::DueEvent::at));
+  CHECK(due.back().at < scenario.end);
+}
+
+TEST_CASE("Agenda: all variants get the same faults, in the simulator too") {
+  const auto faults = [](const std::string& more, uint64_t seed) {
+    const Scenario scenario = Parsed("sometimes pause any for 1..50ms, 5/s\n" + more + "2s end\n");
+    std::vector<std::string> planned;
+    const scenario::Agenda agenda(scenario.events, seed, {"raft"}, 3);
+    for (const scenario::DueEvent& due : agenda.Until(scenario.end)) {
+      auto [event, pick] = agenda.Draw(due.line, due.occurrence);
+      if (due.line > 0) continue;
+      std::get<scenario::Pause>(event).who = {scenario::Process::Role::kNode,
+                                              static_cast<uint32_t>(1 + pick % 3)};
+      planned.push_back(scenario::Print(scenario::TimedEvent{scenario::At{due.at}, event}));
+    }
+    std::vector<std::string> happened;
+    for (const auto& [line, text] : RunExperiment(scenario, seed, {}).happened) {
+      if (line == 0) happened.push_back(text);
+    }
+    CHECK(happened == planned);
+    return planned;
+  };
+  const std::vector<std::string> first = faults("log sequencer\n", 1);
+  CHECK(first.size() > 3);
+  CHECK(faults("log paxos\nevery 300ms swap to any\n", 1) == first);
+  CHECK(faults("log sequencer\n", 2) != first);
 }
 
 // Acknowledgements every 10 ms, but for one gap.

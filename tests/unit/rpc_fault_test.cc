@@ -607,6 +607,21 @@ TEST_CASE("Rpc faults: the same seed gives the same run") {
   CHECK(hashes.size() == 20);
 }
 
+TEST_CASE("Rpc faults: bytes that a throttle has queued speed up when it ends") {
+  Pair pair(1);
+  REQUIRE(pair.Call("connect").ok());
+  pair.fabric.SetBandwidth(10'000);
+  pair.client.channel->Start(
+      MakeCall(*pair.client.env, kEcho, "", std::string(200'000, 'x'), seconds(60)),
+      pair.client.results.Done(1));
+  pair.Pass(seconds(1));
+  CHECK(pair.client.results.all.empty());
+  pair.fabric.SetBandwidth(GENERATE(0, 10'000'000));
+  pair.Pass(milliseconds(200));
+  REQUIRE(pair.client.results.all.size() == 1);
+  CHECK(pair.client.results.all[0].second.ok());
+}
+
 TEST_CASE("Rpc faults: a deadline follows moving bytes, unless it is the caller's own") {
   Pair pair(1);
   REQUIRE(pair.Call("connect").ok());

@@ -200,6 +200,7 @@ Status LocalCluster::Launch(Node& node) {
   StatusOr<ChildProcess> process = ChildProcess::Start(command);
   VLOG_RETURN_IF_ERROR(process);
   node.process = *std::move(process);
+  node.wanted = true;
   return absl::OkStatus();
 }
 
@@ -246,12 +247,39 @@ std::vector<env::Address> LocalCluster::addresses() const {
 
 pid_t LocalCluster::pid(NodeId node) const { return Find(node).process.pid(); }
 
-void LocalCluster::Kill(NodeId node) { Find(node).process.Kill(); }
+std::vector<std::pair<NodeId, Status>> LocalCluster::TakeExits() {
+  for (Node& node : nodes_) {
+    if (!node.process.Running()) Kill(node.id);
+  }
+  return std::exchange(exits_, {});
+}
+
+std::vector<std::string> LocalCluster::TakeLogLines(NodeId id) {
+  Node& node = Find(id);
+  std::ifstream log(LogOf(node), std::ios::binary);
+  log.seekg(node.log_taken);
+  std::vector<std::string> lines;
+  for (std::string line; std::getline(log, line) && !log.eof();) {
+    node.log_taken += std::ssize(line) + 1;
+    lines.push_back(line);
+  }
+  return lines;
+}
+
+void LocalCluster::Kill(NodeId id) {
+  Node& node = Find(id);
+  // A planned kill must not hide a crash that came before it.
+  if (std::exchange(node.wanted, false) && !node.process.Running())
+    exits_.emplace_back(id, NotServing(id));
+  node.process.Kill();
+}
+
 void LocalCluster::Pause(NodeId node) { Find(node).process.Signal(SIGSTOP); }
 void LocalCluster::Resume(NodeId node) { Find(node).process.Signal(SIGCONT); }
 
 Status LocalCluster::Restart(NodeId node) {
   VLOG_CHECK(!Find(node).process.Running(), "a node that starts again has ended");
+  Kill(node);
   return Launch(Find(node));
 }
 

@@ -4,6 +4,7 @@
 #define VLOG_TOOLS_LOCAL_CLUSTER_LOCAL_CLUSTER_H_
 
 #include <functional>
+#include <ios>
 #include <memory>
 #include <string>
 #include <utility>
@@ -69,6 +70,12 @@ class LocalCluster {
   Status AwaitServing(NodeId node) { return AwaitServing(std::vector<NodeId>{node}); }
   // The error that says what a node lacks, and ends with the last lines of its log.
   Status NotServing(NodeId node) const;
+  // The nodes that have ended without Kill() since the last call, each with its NotServing().
+  std::vector<std::pair<NodeId, Status>> TakeExits();
+  // Whether its last process has ended with an exit status, rather than by a signal.
+  bool ExitedByItself(NodeId node) const { return Find(node).process.end_code().has_value(); }
+  // The complete lines that a node has logged since the last call.
+  std::vector<std::string> TakeLogLines(NodeId node);
 
  private:
   struct Node {
@@ -78,6 +85,8 @@ class LocalCluster {
     env::Address reached_at;
     ChildProcess process;
     bool formats = false;  // its disk, if that is empty when it starts
+    bool wanted = false;   // it was started, and neither killed nor reported by TakeExits()
+    std::streamoff log_taken = 0;
   };
 
   explicit LocalCluster(LocalClusterOptions options) : options_(std::move(options)) {}
@@ -100,6 +109,7 @@ class LocalCluster {
   std::string config_file_;
   std::string cluster_id_;
   std::vector<Node> nodes_;
+  std::vector<std::pair<NodeId, Status>> exits_;
 };
 
 }  // namespace vlog::local_cluster

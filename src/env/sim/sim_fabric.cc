@@ -130,6 +130,24 @@ Duration SimFabric::DrawRetransmissions(const std::string& from, const std::stri
   return lost;
 }
 
+void SimFabric::SetBandwidth(uint64_t bytes_per_second) {
+  const uint64_t before = std::exchange(bandwidth_, bytes_per_second);
+  if (before == 0 || before == bandwidth_) return;
+  const double factor =
+      bandwidth_ == 0 ? 0 : static_cast<double>(before) / static_cast<double>(bandwidth_);
+  const auto rescale = [factor, now = world_.now()](Instant until) {
+    if (until <= now) return until;
+    return now + std::chrono::duration_cast<Duration>((until - now) * factor);
+  };
+  for (auto& [host, port] : ports_) {
+    for (Line* line : {&port.out, &port.in}) {
+      line->busy_until = rescale(line->busy_until);
+      for (auto& [stream, until] : line->streams) until = rescale(until);
+    }
+  }
+  for (const std::shared_ptr<SimLink>& link : Links()) link->Reschedule(rescale);
+}
+
 // Streams share the line evenly, so a short message does not wait for another stream's backlog.
 Instant SimFabric::Line::Pass(uint64_t stream, Instant now, Duration alone) {
   std::erase_if(streams, [now](const auto& each) { return each.second <= now; });

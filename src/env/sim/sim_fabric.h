@@ -72,7 +72,8 @@ class SimFabric {
     zone_delay_ = {min, max};
   }
   // What each host can send, and receive, in a second; its connections share that. 0: no limit.
-  void SetBandwidth(uint64_t bytes_per_second) { bandwidth_ = bytes_per_second; }
+  // Bytes that are already queued continue at the new rate.
+  void SetBandwidth(uint64_t bytes_per_second);
 
   // The host's one CPU takes this long for each message that it receives; connections take turns.
   void SetMessageCost(const std::string& host, Duration cost) { cpus_[host].cost = cost; }

@@ -152,6 +152,7 @@ void SimLink::Fly(int side, Bytes bytes, End end) {
   Duration delay(0);
   Instant arrival =
       fabric_.Transmit(me.owner.host, other(side).owner.host, stream(side), bytes.size(), &delay);
+  const Instant leaves = arrival - delay;
   const auto windows = static_cast<size_t>(delay / kDelayPerWindow);
   // Twice the bandwidth-delay product and one piece keep a limited link full.
   const auto fills = static_cast<size_t>(
@@ -161,10 +162,24 @@ void SimLink::Fly(int side, Bytes bytes, End end) {
   arrival =
       arrival + fabric_.DrawRetransmissions(me.owner.host, other(side).owner.host, kRetransmission);
   if (fabric_.loss() > 0 && chance(side).Chance(fabric_.loss())) DrawLoss(side, arrival);
+  const Instant alone = arrival;
   if (!me.flight.empty()) arrival = std::max(arrival, me.flight.back().arrival);
   me.flight_bytes += bytes.size();
-  me.flight.push_back({arrival, std::move(bytes), end});
+  me.flight.push_back({arrival, std::move(bytes), end, leaves, alone});
   fabric_.At(arrival, [self = shared_from_this(), side] { self->Arrive(side); });
+}
+
+void SimLink::Reschedule(absl::FunctionRef<Instant(Instant)> leaves) {
+  for (int side : {0, 1}) {
+    Instant earliest = fabric_.world().now();
+    for (Segment& segment : sides_[side].flight) {
+      const Instant before = std::exchange(segment.leaves, leaves(segment.leaves));
+      segment.alone = segment.alone + (segment.leaves - before);
+      earliest = std::max(earliest, segment.alone);
+      if (std::exchange(segment.arrival, earliest) != earliest)
+        fabric_.At(earliest, [self = shared_from_this(), side] { self->Arrive(side); });
+    }
+  }
 }
 
 void SimLink::DrawLoss(int side, Instant& arrival) {
@@ -236,7 +251,10 @@ void SimLink::Resume(int side) {
     me.stalled = false;
     arrival = arrival + DrawUpTo(chance(side), now - me.cut_since);
   }
-  for (Segment& segment : me.flight) segment.arrival = std::max(segment.arrival, arrival);
+  for (Segment& segment : me.flight) {
+    segment.arrival = std::max(segment.arrival, arrival);
+    segment.alone = std::max(segment.alone, arrival);
+  }
   fabric_.At(arrival, [self = shared_from_this(), side] { self->Arrive(side); });
 }
 
@@ -314,6 +332,7 @@ void SimLink::Straggle(int side) {
   Duration late = DrawUpTo(chance(side), fabric_.straggler_delay());
   for (Segment& segment : me.flight) {
     segment.arrival = segment.arrival + late;
+    segment.alone = segment.alone + late;
     fabric_.At(segment.arrival, [self = shared_from_this(), side] { self->Arrive(side); });
   }
 }

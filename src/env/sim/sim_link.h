@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "async/scheduler.h"
 #include "env/sim/sim_fabric.h"
 
@@ -51,6 +52,8 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   void Tear();
   // The path from this side may be open again.
   void Resume(int side);
+  // Changes the time at which each piece in flight leaves the queues of its path.
+  void Reschedule(absl::FunctionRef<Instant(Instant)> leaves);
 
   // What that side has proven to be.
   const std::shared_ptr<const Certificate>& certificate(int side) const {
@@ -63,6 +66,8 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
     Instant arrival;
     Bytes bytes;
     End end = End::kNone;
+    Instant leaves;  // the queues; the rest of its way is delay
+    Instant alone;   // its arrival if no earlier piece holds it up
   };
   struct Side {
     Owner owner;

@@ -67,7 +67,8 @@ void Router::Receive(size_t from, Route route, rpc::Responder* respond) {
   const bool fits = !route.store || (account_->bytes < kMostSegmentParcelBytes +
                                                            3 * routing_.host.max_record_bytes &&
                                      *routing_.bytes < kMostNodeParcelBytes);
-  if (!fits) Complain("its parcels exceed the memory limit; release each Parcel once it is sent");
+  if (!fits)
+    ReportStall("its parcels exceed the memory limit; release each Parcel once it is sent");
   if (route.store) committed_ = std::max(committed_, route.store->known_tail);
   skipped_ = std::max(skipped_, route.skipped);
   Offset end;
@@ -216,10 +217,19 @@ void Router::Call(absl::FunctionRef<void()> code) {
   failed_ = true;
 }
 
+std::string Router::Describe(const std::string& what) const {
+  return absl::StrCat("the protocol '", params_.protocol, "' failed on member ", self_, ": ", what);
+}
+
 void Router::Complain(const std::string& what) {
-  if (std::exchange(complained_, true) || !routing_.host.stalled) return;
-  routing_.host.stalled(id_, absl::StrCat("the protocol '", params_.protocol, "' failed on member ",
-                                          self_, ": ", what));
+  const HostContext& host = routing_.host;
+  const auto& report = host.protocol_failed ? host.protocol_failed : host.stalled;
+  if (!std::exchange(complained_, true) && report) report(id_, Describe(what));
+}
+
+void Router::ReportStall(const std::string& what) {
+  if (!std::exchange(stalled_, true) && routing_.host.stalled)
+    routing_.host.stalled(id_, Describe(what));
 }
 
 }  // namespace sequencer

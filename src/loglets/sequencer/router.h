@@ -110,7 +110,10 @@ class Router final : public Group, public std::enable_shared_from_this<Router> {
   bool MaySend(size_t to, const std::shared_ptr<RouterAccount>& account);
   // Runs the protocol's code. After an exception it gets no more calls.
   void Call(absl::FunctionRef<void()> code);
+  // Each reports once: a definite error, and a symptom that a fault or an overload may cause.
   void Complain(const std::string& what);
+  void ReportStall(const std::string& what);
+  std::string Describe(const std::string& what) const;
   void Stored(const Parcel& parcel, const ServerWord& word);
 
   // In router_links.cc.
@@ -144,6 +147,7 @@ class Router final : public Group, public std::enable_shared_from_this<Router> {
   bool flushing_soon_ = false;
   bool failed_ = false;
   bool complained_ = false;
+  bool stalled_ = false;
   std::unique_ptr<Replicator> protocol_;
 };
 

@@ -82,6 +82,7 @@ std::vector<std::pair<CsvColumn, std::string>> CsvCells(const ComparedFile& file
 std::string RunJson(const ComparedRun& run) {
   JsonObject json;
   json.Number("seed", run.seed).Number("ok", run.ok ? 1 : 0);
+  if (!run.started.empty()) json.Text("started", run.started);
   for (const Column& column : Columns()) {
     if (const std::optional<double> value = column.value(run)) json.Real(column.key, *value);
   }

@@ -15,10 +15,11 @@
 namespace vlog::measure {
 
 struct ComparedRun {
-  uint64_t seed = 0;  // of real processes: the number of the run
+  uint64_t seed = 0;
   bool ok = true;
   uint64_t failed = 0;  // writes
   Figures figures;
+  std::string started = {};  // of real processes: when the load began, in ISO 8601
 };
 
 struct Variant {

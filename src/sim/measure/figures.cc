@@ -76,9 +76,12 @@ std::vector<std::pair<std::string, double>> Slice::Values() const {
 }
 
 std::string EventCounts::Text() const {
-  if (failed + unstarted + skipped == 0) return "";
+  const std::string lateness =
+      absl::StrCat(late, " of ", due, " events began more than ", kLateEventMillis, " ms late");
+  if (failed + unstarted + skipped == 0) return late == 0 ? "" : lateness;
   return absl::StrCat(failed, " of ", due, " events failed, ", unstarted, " never began, and ",
-                      skipped, skipped == 1 ? " was" : " were", " skipped");
+                      skipped, skipped == 1 ? " was" : " were", " skipped",
+                      late == 0 ? "" : "; " + lateness);
 }
 
 std::vector<Slice> OperationFigures::Rows() const {

@@ -18,6 +18,7 @@ using scenario::Operation;
 
 // A load generator that is later than this at p99 makes the times of a run too long.
 inline constexpr double kLateMillis = 5;
+inline constexpr double kLateEventMillis = 50;
 
 // One operation in a part of the run.
 struct Slice {
@@ -88,14 +89,16 @@ struct EventCounts {
   uint64_t failed = 0;
   uint64_t unstarted = 0;
   uint64_t skipped = 0;  // by the rules for lifecycle procedures and stale disks
+  uint64_t late = 0;     // began more than kLateEventMillis after they were due
 
   std::vector<std::pair<const char*, uint64_t>> Values() const {
     return {{"events_due", due},
             {"events_failed", failed},
             {"events_unstarted", unstarted},
-            {"events_skipped", skipped}};
+            {"events_skipped", skipped},
+            {"events_late", late}};
   }
-  // "" if all have succeeded.
+  // "" if all have succeeded on time.
   std::string Text() const;
 };
 

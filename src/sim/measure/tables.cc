@@ -134,6 +134,7 @@ std::string Deviations(const ComparedFile& file, bool detailed) {
       sum.failed += run.figures.events.failed;
       sum.unstarted += run.figures.events.unstarted;
       sum.skipped += run.figures.events.skipped;
+      sum.late += run.figures.events.late;
     }
     if (!sum.Text().empty())
       absl::StrAppend(&text, "  ", variant.Label(), ", all runs: ", sum.Text(), ".\n");

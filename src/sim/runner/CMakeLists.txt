@@ -1,6 +1,6 @@
 # Runs scenario files and the built-in simulations.
 vlog_library(lab
-  SOURCES actions.cc admin_commands.cc agenda.cc availability.cc rest_watch.cc swap_rule.cc
+  SOURCES actions.cc admin_commands.cc availability.cc rest_watch.cc swap_rule.cc
           client_work.cc clients.cc coverage.cc disk_copies.cc embedded_sim.cc expectations.cc
           experiment.cc experiment_end.cc experiment_judge.cc experiment_lasting.cc
           faults.cc faults_disks.cc hardware.cc

@@ -1,6 +1,7 @@
 #include "sim/runner/actions.h"
 
 #include <absl/cleanup/cleanup.h>
+#include <algorithm>
 #include <utility>
 
 namespace vlog::testing {
@@ -9,18 +10,15 @@ namespace {
 using Role = scenario::Process::Role;
 
 // None: until all is healed.
-Faults::Lasts DrawLasts(scenario::Event* event, env::RandomStream& random) {
-  std::optional<scenario::Span>* lasts = std::visit(
-      [](auto& each) -> std::optional<scenario::Span>* {
-        if constexpr (requires { each.lasts; }) return &each.lasts;
-        return nullptr;
+Faults::Lasts LastsOf(const scenario::Event& event) {
+  return std::visit(
+      [](const auto& each) -> Faults::Lasts {
+        if constexpr (requires { each.lasts; }) {
+          if (each.lasts) return each.lasts->least;
+        }
+        return std::nullopt;
       },
-      *event);
-  if (lasts == nullptr || !lasts->has_value()) return std::nullopt;
-  scenario::Span& span = **lasts;
-  Duration drawn = span.least + env::DrawUpTo(random, span.most - span.least);
-  span = {drawn, drawn};
-  return drawn;
+      event);
 }
 
 }  // namespace
@@ -128,25 +126,25 @@ struct Actions::Doing {
   Status operator()(const scenario::End&) const { return absl::OkStatus(); }
 };
 
-Status Actions::Do(scenario::Event* event, env::RandomStream& random) {
-  Faults::Lasts lasts = DrawLasts(event, random);
-  Status drawn = DrawChoices(event, random);
-  VLOG_RETURN_IF_ERROR(drawn);
-  return std::visit(Doing{*this, lasts}, *event);
+Status Actions::Do(scenario::Event* event, uint64_t pick) {
+  Status resolved = ResolveRoles(event, pick);
+  VLOG_RETURN_IF_ERROR(resolved);
+  return std::visit(Doing{*this, LastsOf(*event)}, *event);
 }
 
 // Puts a node or a client in the place of a role that chance or the log decides.
-Status Actions::Resolve(scenario::Process* who, env::RandomStream& random) const {
+Status Actions::Resolve(scenario::Process* who, uint64_t pick) const {
   if (who->role == Role::kClient && who->number == 0) {
     if (scenario_.CountClients() == 0)
       return absl::FailedPreconditionError("there is no client in the scenario for this event");
-    who->number = 1 + static_cast<uint32_t>(random.Below(scenario_.CountClients()));
+    who->number = 1 + static_cast<uint32_t>(pick % scenario_.CountClients());
   }
   std::vector<uint64_t> nodes(members_.begin(), members_.end());
   if (who->role == Role::kFollower) nodes = roles_().followers;
+  std::ranges::sort(nodes);
   if (who->role == Role::kAny || who->role == Role::kFollower) {
     if (nodes.empty()) return absl::FailedPreconditionError("no follower is up");
-    *who = {Role::kNode, static_cast<uint32_t>(nodes[random.Below(nodes.size())])};
+    *who = {Role::kNode, static_cast<uint32_t>(nodes[pick % nodes.size()])};
   }
   uint32_t owner = who->role == Role::kLeader ? clients_.NumberOf(roles_().owner) : 0;
   if (owner != 0) *who = {Role::kClient, owner};
@@ -192,24 +190,19 @@ Status Actions::Cut(scenario::Cut cut, Faults::Lasts lasts) {
   return absl::OkStatus();
 }
 
-Status Actions::DrawChoices(scenario::Event* event, env::RandomStream& random) const {
+Status Actions::ResolveRoles(scenario::Event* event, uint64_t pick) const {
   Status resolved = std::visit(
       [&](auto& each) {
         using Each = std::decay_t<decltype(each)>;
         if constexpr (std::is_same_v<Each, scenario::Cut>) {
           if (each.from.empty() && !each.who) each.who = {Role::kAny};
-          if (each.who) return Resolve(&*each.who, random);
+          if (each.who) return Resolve(&*each.who, pick);
         } else if constexpr (std::is_same_v<Each, scenario::Clock>) {
-          if (each.who) return Resolve(&*each.who, random);
-        } else if constexpr (std::is_same_v<Each, scenario::Disk>) {
-          if (each.node == NodeId()) each.node = NodeId(faults_.weak_disk());
-        } else if constexpr (std::is_same_v<Each, scenario::Swap>) {
-          if (each.kinds[0] == scenario::kAnyKind)
-            each.kinds[0] = kinds_[random.Below(kinds_.size())];
+          if (each.who) return Resolve(&*each.who, pick);
         } else if constexpr (requires { each.who; }) {
           // No procedure is about a client.
           bool keeps = std::is_same_v<Each, scenario::Admin> && each.who.role == Role::kLeader;
-          if (!keeps) return Resolve(&each.who, random);
+          if (!keeps) return Resolve(&each.who, pick);
         }
         return absl::OkStatus();
       },
@@ -224,13 +217,6 @@ Status Actions::DrawChoices(scenario::Event* event, env::RandomStream& random) c
     std::erase(cut->to, node);
     if (cut->to.empty())
       return absl::FailedPreconditionError("no node is on the other side of the partition");
-  }
-  if (auto* slow = std::get_if<scenario::Slow>(event)) {
-    slow->by.most = slow->by.least += env::DrawUpTo(random, slow->by.most - slow->by.least);
-  }
-  if (auto* admin = std::get_if<scenario::Admin>(event)) {
-    auto& [least, most] = admin->replicas;
-    most = least += static_cast<uint32_t>(random.Below(most - least + 1));
   }
   return absl::OkStatus();
 }

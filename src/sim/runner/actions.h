@@ -23,9 +23,8 @@ class Actions {
   Actions(NodeWorld& nodes, const std::set<uint64_t>& members, Faults& faults, Lifecycle& lifecycle,
           Observations& seen, Operators& operators, Clients& clients,
           const scenario::Scenario& scenario, std::function<Roles()> roles,
-          Surroundings& surroundings, std::vector<std::string> kinds)
+          Surroundings& surroundings)
       : surroundings_(surroundings),
-        kinds_(std::move(kinds)),
         scenario_(scenario),
         roles_(std::move(roles)),
         nodes_(nodes),
@@ -36,9 +35,9 @@ class Actions {
         operators_(operators),
         clients_(clients) {}
 
-  // Draws from `random` what the event leaves open, and writes that down in it.
+  // Both as in scenario::DrawnEvent. It writes down in the event whom its roles stood for.
   // kFailedPrecondition: it cannot happen now, and has not.
-  Status Do(scenario::Event* event, env::RandomStream& random);
+  Status Do(scenario::Event* event, uint64_t pick);
 
  private:
   struct Doing;
@@ -49,17 +48,16 @@ class Actions {
                  const std::function<Status(const scenario::Process&)>& act) const;
   Status Kill(const scenario::Process& who, bool power, Faults::Lasts lasts);
   Status Cut(scenario::Cut cut, Faults::Lasts lasts);
-  Status Resolve(scenario::Process* who, env::RandomStream& random) const;
+  Status Resolve(scenario::Process* who, uint64_t pick) const;
   Status KillClient(uint32_t number, Faults::Lasts lasts);
   Status PauseClient(uint32_t number, Faults::Lasts lasts);
   Status Slow(const scenario::Slow& slow, Faults::Lasts lasts);
-  Status DrawChoices(scenario::Event* event, env::RandomStream& random) const;
+  Status ResolveRoles(scenario::Event* event, uint64_t pick) const;
   void NoteRaces(const scenario::Swap& swap);
   // A fault that nobody else counts.
   void Tell(const std::string& fault) { nodes_.world.TellFault(fault); }
 
   Surroundings& surroundings_;
-  const std::vector<std::string> kinds_;  // for `swap to any`
   const scenario::Scenario& scenario_;
   const std::function<Roles()> roles_;  // of the last segment
   NodeWorld& nodes_;

@@ -4,7 +4,6 @@
 #include <memory>
 #include <set>
 
-#include "sim/runner/agenda.h"
 #include "sim/runner/experiment_run.h"
 #include "sim/runner/swap_rule.h"
 #include "sim/scenario/draw.h"
@@ -37,6 +36,7 @@ Experiment::Experiment(const scenario::Scenario& scenario, uint64_t seed, const 
     : scenario_(scenario),
       options_(options),
       seed_(seed),
+      agenda_(scenario.events, seed, server::NamesOf(options.kinds.hosted()), scenario.nodes),
       nodes_(seed, scenario.nodes, options.kinds.hosted, env::Draws::kNamedStreams),
       surroundings_(nodes_, scenario, options.kinds),
       history_(world(), checker::Options()),
@@ -45,7 +45,8 @@ Experiment::Experiment(const scenario::Scenario& scenario, uint64_t seed, const 
       roles_(nodes_, members_, options.kinds.clients),
       counters_(scenario, nodes_, members_),
       progress_(scenario, nodes_, members_, report_),
-      faults_(nodes_, members_, [this] { return RolesNow().leader; }),
+      faults_(
+          nodes_, members_, [this] { return RolesNow().leader; }, agenda_.weak_disk()),
       lifecycle_(nodes_, scenario, members_, faults_, report_,
                  [this](uint64_t node) { return AllKnow(node); }),
       availability_(scenario),
@@ -218,6 +219,7 @@ bool Experiment::Step() {
     return Fail(kNoProgress, "events keep running, but simulated time barely advances");
   }
   if (!world().Step()) return Fail("start", "the simulation is deadlocked: no event is pending");
+  JudgeProtocolErrors();
   faults_.Turn();
   lifecycle_.Turn();
   if (operators_ != nullptr) operators_->Turn();
@@ -230,7 +232,7 @@ bool Experiment::Step() {
 Actions Experiment::NewActions() {
   return Actions(
       nodes_, members_, faults_, lifecycle_, seen_, *operators_, *clients_, scenario_,
-      [this] { return RolesNow(); }, surroundings_, server::NamesOf(options_.kinds.hosted()));
+      [this] { return RolesNow(); }, surroundings_);
 }
 
 void Experiment::Play() {
@@ -244,12 +246,10 @@ void Experiment::Play() {
   }
   clients_->SetLoad({scenario_.write.load});
   Instant end = world().now() + scenario_.end;
-  std::vector<DueEvent> agenda = MakeAgenda(scenario_, [this](size_t event) {
-    constexpr double kUnit = 0x1.0p-53;
-    return static_cast<double>(RandomOf(event).Next() >> 11) * kUnit;
-  });
+  const std::vector<scenario::DueEvent> agenda = agenda_.Until(scenario_.end);
   // Time stops at each of these moments.
-  for (const DueEvent& due : agenda) world().StartTimer(life_, seen_.start() + due.at, [] {});
+  for (const scenario::DueEvent& due : agenda)
+    world().StartTimer(life_, seen_.start() + due.at, [] {});
   world().StartTimer(life_, end, [] {});
   Actions actions = NewActions();
   world().StartTimer(life_, seen_.start() + scenario_.warmup,
@@ -257,16 +257,13 @@ void Experiment::Play() {
   size_t next = 0;
   while (world().now() < end && Fine()) {
     while (next < agenda.size() && seen_.start() + agenda[next].at <= world().now()) {
-      Happen(agenda[next++].event, actions);
+      Happen(agenda[next].line, agenda[next].occurrence, actions);
+      ++next;
     }
-    for (size_t event : std::exchange(reached_, {})) Happen(event, actions);
+    for (size_t event : std::exchange(reached_, {})) Happen(event, /*occurrence=*/0, actions);
     if (!Step()) return;
     JudgeAvailability();
   }
-}
-
-env::RandomStream& Experiment::RandomOf(size_t event) {
-  return world().Stream("event " + scenario::Print(scenario_.events[event]));
 }
 
 void Experiment::OnFrame(const trace::SeenFrame& frame) {
@@ -284,8 +281,8 @@ void Experiment::OnFrame(const trace::SeenFrame& frame) {
   }
 }
 
-void Experiment::Happen(size_t number, Actions& actions) {
-  Event event = scenario::Turn(scenario_.events[number].event, times_[number]);
+void Experiment::Happen(size_t number, uint64_t occurrence, Actions& actions) {
+  auto [event, pick] = agenda_.Draw(number, occurrence);
   // A repeating procedure is skipped while another runs, or the queue would grow without bound.
   bool repeats = scenario::Repeats(scenario_.events[number].when);
   const bool procedure = std::holds_alternative<scenario::Admin>(event);
@@ -297,7 +294,7 @@ void Experiment::Happen(size_t number, Actions& actions) {
   }
   Duration at = world().now() - seen_.start();  // some take a while
   const size_t swaps = Swaps().size();
-  if (const Status done = actions.Do(&event, RandomOf(number)); !done.ok()) {
+  if (const Status done = actions.Do(&event, pick); !done.ok()) {
     failed_event_ = scenario::Print(TimedEvent{scenario::At{at}, event}) + ": " + Message(done);
     ++(procedure ? events_.skipped : events_.failed);
     return;

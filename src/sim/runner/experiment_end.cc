@@ -191,6 +191,7 @@ void Experiment::Judge() {
 
 void Experiment::Finish() {
   progress_.Stop();
+  JudgeProtocolErrors();
   const checker::Report& judged = history_.Finish();
   if (!judged.ok) report_.Fail(judged.violation, judged.explanation);
   if (!faults_.violation().ok())

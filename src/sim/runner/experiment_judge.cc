@@ -10,6 +10,12 @@ constexpr Duration kSampleEvery = std::chrono::milliseconds(50);
 
 }  // namespace
 
+void Experiment::JudgeProtocolErrors() {
+  for (const std::string& error : nodes_.TakeProtocolErrors()) {
+    if (!options_.kinds.allow_protocol_errors) report_.Fail("protocol error", error);
+  }
+}
+
 void Experiment::JudgeAvailability() {
   Duration at = world().now() - seen_.start();
   if (std::exchange(report_.failed, seen_.failed()) != seen_.failed()) {

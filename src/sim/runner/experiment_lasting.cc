@@ -56,7 +56,7 @@ void Experiment::Outlast() {
     const WallTime healed_at = nodes_.env(1).WallNow();
     std::string faults;
     for (scenario::Event event : lasting.events()) {
-      if (!actions.Do(&event, random).ok()) continue;
+      if (!actions.Do(&event, random.Next()).ok()) continue;
       history_.Note(scenario::Print(event));
       absl::StrAppend(&faults, faults.empty() ? "" : "; ", scenario::Print(event));
     }
@@ -136,7 +136,8 @@ void Experiment::ShakeQuietLogs(Actions& actions, env::RandomStream& random) {
   std::vector<NodeId> others;
   for (const uint64_t node : members_) {
     scenario::Event cut = scenario::Cut{{NodeId(node)}, others, false, {{kOutage, kOutage}}};
-    if (!others.empty() && actions.Do(&cut, random).ok()) history_.Note(scenario::Print(cut));
+    if (!others.empty() && actions.Do(&cut, random.Next()).ok())
+      history_.Note(scenario::Print(cut));
     others.emplace_back(node);
   }
 }
@@ -193,7 +194,7 @@ void Experiment::AwaitRest(LastingFaults lasting, Actions& actions, std::string 
   for (uint32_t number = 1; number <= scenario_.CountClients(); ++number)
     events.emplace_back(scenario::Kill{{scenario::Process::Role::kClient, number}, {}});
   for (scenario::Event& event : events) {
-    if (actions.Do(&event, random).ok()) history_.Note(scenario::Print(event));
+    if (actions.Do(&event, random.Next()).ok()) history_.Note(scenario::Print(event));
   }
   const std::unique_ptr<LabClient> observer = Connect("rest", watched_, kRestRule);
   const Instant limit = world().now() + scenario_.resting;

@@ -19,6 +19,7 @@
 #include "sim/runner/other_logs.h"
 #include "sim/runner/progress_watch.h"
 #include "sim/runner/rest_watch.h"
+#include "sim/scenario/agenda.h"
 #include "sim/workloads/log_workload.h"
 
 namespace vlog::testing {
@@ -61,6 +62,7 @@ class Experiment {
   Actions NewActions();
   void Play();
   void JudgeAvailability();
+  void JudgeProtocolErrors();
   // How things stood when a swap was due.
   struct SwapStart {
     scenario::Place place;
@@ -69,10 +71,9 @@ class Experiment {
     NodeId leader;
   };
   void JudgePlacement(const SwapStart& start);
-  env::RandomStream& RandomOf(size_t event);
   // A message has come to where some event waits for one like it.
   void OnFrame(const trace::SeenFrame& frame);
-  void Happen(size_t number, Actions& actions);
+  void Happen(size_t number, uint64_t occurrence, Actions& actions);
   const std::vector<SwapRun>& Swaps() const;
   Roles RolesNow();
   // The newest chain that any client knows.
@@ -116,6 +117,7 @@ class Experiment {
   const scenario::Scenario& scenario_;
   const RunOptions& options_;
   const uint64_t seed_;
+  const scenario::Agenda agenda_;
   std::unique_ptr<FrameTap> tap_;
   NodeWorld nodes_;
   Surroundings surroundings_;

@@ -16,14 +16,14 @@ constexpr Duration kLongestStall = std::chrono::milliseconds(500);
 }  // namespace
 
 Faults::Faults(NodeWorld& nodes, const std::set<uint64_t>& members,
-               std::function<uint64_t()> leader)
+               std::function<uint64_t()> leader, NodeId weak_disk)
     : nodes_(nodes),
       world_(nodes.world),
       members_(members),
       leader_(std::move(leader)),
       random_(world_.Stream("faults")),
       life_(world_.BeginLife()),
-      weak_disk_(1 + world_.Stream("weak disk").Below(members.size())),
+      weak_disk_(weak_disk.value()),
       copies_(nodes, members) {}
 
 void Faults::CopyDisks(const std::vector<scenario::TimedEvent>& events) {

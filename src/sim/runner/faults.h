@@ -32,7 +32,8 @@ struct Trouble {
 class Faults {
  public:
   // `leader`: who leads the log's last segment now; 0: nobody.
-  Faults(NodeWorld& nodes, const std::set<uint64_t>& members, std::function<uint64_t()> leader);
+  Faults(NodeWorld& nodes, const std::set<uint64_t>& members, std::function<uint64_t()> leader,
+         NodeId weak_disk);
 
   // Keeps what `disk N old` puts back.
   void CopyDisks(const std::vector<scenario::TimedEvent>& events);
@@ -52,8 +53,6 @@ class Faults {
   Status JumpClock(const scenario::Process& who, Duration by);
   // A copy of a disk is being tried, which other faults would interrupt.
   bool tries_a_copy() const { return copies_.busy(); }
-  // The node of `disk any`.
-  uint64_t weak_disk() const { return weak_disk_; }
   void Slow(const std::string& host, const std::vector<NodeId>& to, Duration by, Lasts lasts);
 
   // The node is being removed, so it may stop by itself.

@@ -32,6 +32,7 @@ struct LabKinds {
   const SimMachine* machine = nullptr;  // set by SimulateMachine()
   std::string loglet = {};              // --loglet
   bool allow_stalls = false;            // --allow-stalls
+  bool allow_protocol_errors = false;   // --allow-protocol-errors
 };
 
 }  // namespace vlog::testing

@@ -291,7 +291,9 @@ void Play::TellHowToRepeat(const std::string& file, const scenario::Scenario& sc
   RunKey key{seed, ChecksumOf(scenario), *program};
   Say(absl::StrCat("  again: ", options_.program, " ", file,
                    kinds_.loglet.empty() ? "" : " --loglet ", kinds_.loglet,
-                   kinds_.allow_stalls ? " --allow-stalls" : "", " --replay ", Print(key), "\n"));
+                   kinds_.allow_stalls ? " --allow-stalls" : "",
+                   kinds_.allow_protocol_errors ? " --allow-protocol-errors" : "", " --replay ",
+                   Print(key), "\n"));
 }
 
 Status Play::WriteRun(const std::string& file, const scenario::Scenario& scenario, uint64_t seed,

@@ -203,6 +203,9 @@ int RunSimProgram(CLI::App& app, int argc, char** argv, LabKinds kinds) {
       ->check(CLI::IsMember(server::NamesOf(kinds.hosted())));
   app.add_flag("--allow-stalls", kinds.allow_stalls,
                "Do not fail a run in which a registered protocol stalls without a fault");
+  app.add_flag("--allow-protocol-errors", kinds.allow_protocol_errors,
+               "Do not fail a run in which a registered protocol throws an exception or makes an "
+               "invalid send");
   for (const registry::LogletType& type : registry::Types())
     kinds.messages.insert(type.messages.begin(), type.messages.end());
   AddSeedArguments(app, &lab);

@@ -100,6 +100,7 @@ void NodeWorld::Start(uint64_t node) {
   options.archive_driver = archive_driver_;
   options.strict_access = true;
   options.on_stall = [this](const std::string& what) { stalls_.push_back(what); };
+  options.on_protocol_error = [this](const std::string& what) { protocol_errors_.push_back(what); };
   env::SimEnv* env = machine.env.get();
   server::Logger logger(
       server::LogOptions(), [this](std::string_view line) { log_ += line; },

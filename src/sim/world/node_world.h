@@ -67,6 +67,8 @@ class NodeWorld {
   const ClientKinds& client_kinds() const { return client_kinds_; }
   // What loglets::HostContext::stalled has reported since the last call.
   std::vector<std::string> TakeStalls() { return std::exchange(stalls_, {}); }
+  // The same for loglets::HostContext::protocol_failed.
+  std::vector<std::string> TakeProtocolErrors() { return std::exchange(protocol_errors_, {}); }
   // When copies of sealed segments are moved, from the next start of a node on; as configured
   // unless set.
   void SetRehomeAfter(Duration after) { rehome_after_ = after; }
@@ -175,6 +177,7 @@ class NodeWorld {
   std::map<std::string, std::string> settings_;
   std::string log_;
   std::vector<std::string> stalls_;
+  std::vector<std::string> protocol_errors_;
 };
 
 }  // namespace vlog::testing

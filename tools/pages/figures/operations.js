@@ -40,14 +40,15 @@ function timelineCharts(measured) {
 
 /**
  * @param {Record<string, number | undefined>[]} runs
- * @returns {string} what became of their events, or nothing if all succeeded
+ * @returns {string} what became of their events, or nothing if all succeeded on time
  */
 function eventsText(runs) {
-  const [due, failed, unstarted, skipped] = ['due', 'failed', 'unstarted', 'skipped']
+  const [due, failed, unstarted, skipped, late] = ['due', 'failed', 'unstarted', 'skipped', 'late']
     .map((name) => runs.reduce((sum, run) => sum + (run[`events_${name}`] ?? 0), 0));
-  if (failed + unstarted + skipped === 0) return '';
+  const lateness = late === 0 ? '' : `${count(late)} of ${counted(due, 'event')} began more than 50 ms late.`;
+  if (failed + unstarted + skipped === 0) return lateness;
   return `${count(failed)} of ${counted(due, 'event')} failed, ${count(unstarted)} never began, and ${count(skipped)} ${
-    skipped === 1 ? 'was' : 'were'} skipped.`;
+    skipped === 1 ? 'was' : 'were'} skipped. ${lateness}`.trim();
 }
 
 /**

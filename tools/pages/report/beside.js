@@ -45,5 +45,5 @@ function writePeers() {
   for (const peer of peers.filter((each) => each.terms)) {
     html('li', {}, notes, `${peerName(peer)}: ${printable(peer.terms ?? '', 500)}.`);
   }
-  if (run.events.length > 0) html('li', {}, notes, 'Swaps and faults were applied only to VirtualLog.');
+  if (run.events.some((event) => !event.observed)) html('li', {}, notes, 'Swaps and faults were applied only to VirtualLog.');
 }

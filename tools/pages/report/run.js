@@ -10,6 +10,7 @@
  * @property {number} at_ms when it began, since the start of the run
  * @property {number} [due_ms]
  * @property {string} [what] the event in the scenario language; of a heal, the fault that ended
+ * @property {unknown} [observed] it happened beside the plan, and `what` describes it
  * @property {number} [call_ms] until it was done
  * @property {string} [from] of a swap: the kind of loglet before
  * @property {string} [to] of a swap: the kind after
@@ -135,7 +136,7 @@ const worstSwaps = swaps.filter(paused).sort((a, b) => b.gap_ms - a.gap_ms);
 const endings = ['return', 'resume', 'heal', 'undrain'];
 /** Those that failed never happened; the table has them. */
 const faults = run.events.filter((event) => event.kind !== 'swap' && !endings.includes(event.kind)
-  && event.error === undefined);
+  && event.error === undefined && !event.observed);
 const octave = run.buckets_per_octave ?? 8;
 
 /** Something is known of them beside their pause. */

@@ -68,7 +68,9 @@ function warnings() {
     found.push(`${what} because only the simulator supports it: ${printable(line, 200)}`);
   }
   for (const event of run.events.filter((each) => each.kind !== 'swap' && each.error).slice(0, 3)) {
-    found.push(`${capital(faultText(event))} at ${(event.at_ms / 1000).toFixed(2)} s did not happen: ${printable(event.error ?? '', 200)}`);
+    const at = `${(event.at_ms / 1000).toFixed(2)} s`;
+    const error = printable(event.error ?? '', 200);
+    found.push(event.observed ? `The run failed at ${at}: ${error}` : `${capital(faultText(event))} at ${at} did not happen: ${error}`);
   }
   found.push(...[eventsText([run.verdict]), missedRate ? '' : lowerBoundsText([run])].filter((text) => text));
   const late = run.generator_late_ms?.[1] ?? 0;

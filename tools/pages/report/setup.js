@@ -30,9 +30,10 @@ function factsOf(origin) {
     }
     for (const [inner, each] of Object.entries(value)) add(name === 'setup' ? inner : `${name}: ${inner}`, each);
   };
+  const whose = origin.setup?.own_nodes === false ? 'client ' : '';
   for (const [name, value] of /** @type {[string, unknown][]} */ ([['run', origin.title],
-    ['command', origin.command], ['version', origin.version],
-    ['machine', origin.machine], ['setup', origin.setup]])) {
+    ['command', origin.command], [`${whose}version`, origin.version],
+    [`${whose}machine`, origin.machine], ['setup', origin.setup]])) {
     add(name, value);
   }
   if (origin.scenario) facts.set('scenario', origin.scenario);
@@ -49,7 +50,7 @@ function writeSetup() {
   const body = addHead(byId('setup-table'), columns);
   for (const name of names) {
     const row = html('tr', {}, body);
-    const differs = older !== null && name !== 'run' && now.get(name) !== before.get(name);
+    const differs = older !== null && name !== 'run' && name !== 'started' && now.get(name) !== before.get(name);
     html('th', { scope: 'row', class: 'soft' }, row, name);
     for (const facts of older ? [now, before] : [now]) {
       const text = facts.get(name) ?? '–';

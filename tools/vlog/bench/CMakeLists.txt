@@ -1,7 +1,7 @@
 # The benchmark engine: src/sim/measure on real processes. `vlog bench`, `vlog demo` and the
 # programs in bench/ are its front ends.
 vlog_library(bench_engine
-  SOURCES arguments.cc director.cc drawing.cc live.cc live_text.cc number_set.cc own_engine.cc
+  SOURCES arguments.cc director.cc drawing.cc live.cc live_text.cc number_set.cc onlooker.cc own_engine.cc
           plan.cc plan_file.cc rate_trial.cc result.cc result_json.cc result_text.cc run.cc screen.cc
           segment_facts.cc faults.cc operator.cc procedures.cc verdict.cc verifier.cc writers.cc beside/etcd.cc beside/floor.cc
           beside/engine_writer.cc beside/floor_server.cc beside/peer.cc

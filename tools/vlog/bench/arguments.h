@@ -36,6 +36,7 @@ struct Arguments {
   uint32_t runs = 1;  // of each variant
   ConsoleWish console;
   std::string messages;  // file for all that the processes said to each other
+  bool allow_protocol_errors = false;
 };
 
 // Whether tail checks would mix with its reads.

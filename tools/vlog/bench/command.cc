@@ -58,7 +58,10 @@ class Sweep {
   // False: no other run follows.
   bool RunVariant(size_t index, uint64_t round) {
     measure::Variant* variant = &compared_.variants[index * (1 + first_.beside.size())];
-    if (!single_) Tell(absl::StrCat(variant->Label(), ", run ", round, " of ", first_.runs, "\n"));
+    const uint64_t seed = variants_[index].setup.seed = first_seed_ + round - 1;
+    if (!single_)
+      Tell(absl::StrCat(variant->Label(), ", run ", round, " of ", first_.runs, ", seed ", seed,
+                        "\n"));
     RunOutcome outcome;
     const int failed = RunOnce(shell_.arguments(), variants_[index], &outcome);
     code_ = WorseCode(code_, failed);
@@ -71,8 +74,9 @@ class Sweep {
     variants_[index].rate_given = true;
     const ExitCode code = ExitCodeOf(result, result.expectations);
     code_ = WorseCode(WorseCode(code_, code), outcome.interrupted ? kInterrupted : kDone);
-    if (!outcome.interrupted) variant->Add({round, code == kDone, result.failed, result.figures});
-    for (const PeerResult& peer : result.beside) (++variant)->Add({round, true, 0, peer.figures});
+    if (!outcome.interrupted)
+      variant->Add({seed, code == kDone, result.failed, result.figures, result.started});
+    for (const PeerResult& peer : result.beside) (++variant)->Add({seed, true, 0, peer.figures});
     if (!single_) Tell(ShortResultText(result) + "\n");
     Status written = single_ ? TellAll(outcome) : absl::OkStatus();
     if (written.ok()) written = WriteComparison(first_, compared_, /*as_result=*/!single_);
@@ -98,6 +102,7 @@ class Sweep {
   Shell& shell_;
   std::vector<Arguments> variants_;
   const Arguments& first_ = variants_.front();
+  const uint64_t first_seed_ = first_.setup.seed;
   const bool single_ = variants_.size() * first_.runs == 1;
   measure::ComparedFile compared_{first_.plan.empty() ? "vlog bench" : first_.plan,
                                   /*simulated=*/false,

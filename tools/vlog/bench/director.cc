@@ -47,7 +47,7 @@ Task<void> Director::Run(std::vector<Action> actions, Instant start) {
     while (scheduler_.Now() < std::min(due, stopped_at_) && !scheduler_.stopping())
       (void)co_await changed_.Wait(due);
     if (due > stopped_at_) break;
-    tasks_.Spawn(Perform(action.event, Due(action, due), action.repeats));
+    tasks_.Spawn(Perform(action, Due(action, due)));
   }
 }
 
@@ -77,16 +77,23 @@ Task<void> Director::Finish() {
   if (faults_ != nullptr) co_await faults_->Join();
 }
 
+void Director::Revive(NodeId node) {
+  local_cluster::LocalCluster& nodes = means_.own->processes();
+  // The run has failed already, so a failed start adds nothing.
+  if (faults_->IsUp(node) && !nodes.Running(node)) nodes.Restart(node).IgnoreError();
+}
+
 void Director::Reached(const scenario::WhenReaches& message) {
   const auto first = std::ranges::find(waiting_, message, &Action::when);
   if (first == waiting_.end()) return;
-  tasks_.Spawn(Perform(first->event, Due(*first, scheduler_.Now()), /*repeats=*/false));
+  tasks_.Spawn(Perform(*first, Due(*first, scheduler_.Now())));
   waiting_.erase(first);
 }
 
 Task<void> Director::Do(scenario::Event event) {
-  const DoneEvent due = Due({Duration(0), event}, scheduler_.Now());
-  co_await Perform(event, due, /*repeats=*/false);
+  const Action action{Duration(0), event};
+  const DoneEvent due = Due(action, scheduler_.Now());
+  co_await Perform(action, due);
   if (faults_ != nullptr) co_await faults_->Join();
 }
 
@@ -109,8 +116,9 @@ void Director::End(DoneEvent event, const Status& status) {
   done_.push_back(std::move(event));
 }
 
-Task<void> Director::Perform(scenario::Event what, DoneEvent event, bool repeats) {
-  const StatusOr<Nodes> targets = co_await FindTargets(what);
+Task<void> Director::Perform(Action action, DoneEvent event) {
+  const scenario::Event& what = action.event;
+  const StatusOr<Nodes> targets = co_await FindTargets(what, action.pick);
   if (stopped_at_ != Instant::Max()) co_return End(std::move(event), RunEnded());
   const auto* swap = std::get_if<scenario::Swap>(&what);
   if (swap != nullptr || std::holds_alternative<scenario::Trim>(what)) {
@@ -126,7 +134,7 @@ Task<void> Director::Perform(scenario::Event what, DoneEvent event, bool repeats
   }
   if (const auto* admin = std::get_if<scenario::Admin>(&what); admin != nullptr && targets.ok()) {
     if (!targets->empty()) event.node = targets->front();
-    co_return co_await RunProcedure(*admin, event, repeats);
+    co_return co_await RunProcedure(*admin, event, action.repeats);
   }
   Begin(&event);
   if (!targets.ok()) co_return End(std::move(event), targets.status());
@@ -226,7 +234,7 @@ Task<void> Director::Undrain(NodeId node) {
     done_.push_back({"undrain", phase_, scheduler_.Now(), done, node});
 }
 
-Task<StatusOr<Director::Nodes>> Director::FindTargets(scenario::Event what) {
+Task<StatusOr<Director::Nodes>> Director::FindTargets(scenario::Event what, uint64_t pick) {
   using Role = scenario::Process::Role;
   const std::optional<scenario::Process> who = TargetOf(what);
   if (!who || who->role == Role::kClient || who->role == Role::kOperator) co_return Nodes();
@@ -238,7 +246,11 @@ Task<StatusOr<Director::Nodes>> Director::FindTargets(scenario::Event what) {
     co_return nodes;
   }
   if (who->role != Role::kAny) {
-    const StatusOr<NodeId> leader = co_await FindLeader(means_.own->cluster(), log_);
+    const Answers answers = [this](NodeId node) {
+      return faults_->IsUp(node) && !faults_->IsFrozen(node);
+    };
+    const StatusOr<NodeId> leader =
+        co_await FindLeader(means_.own->cluster(), log_, answers, tasks_);
     VLOG_CO_RETURN_IF_ERROR(leader);
     if (who->role == Role::kLeader && *leader == NodeId())
       co_return absl::FailedPreconditionError(
@@ -248,8 +260,9 @@ Task<StatusOr<Director::Nodes>> Director::FindTargets(scenario::Event what) {
     std::erase_if(nodes, [&](NodeId each) { return each == *leader || !faults_->IsUp(each); });
     if (nodes.empty())
       co_return absl::FailedPreconditionError("the segment has no follower that is up");
+    std::ranges::sort(nodes);
   }
-  co_return Nodes(1, nodes[log_.env().RandomBelow(nodes.size())]);
+  co_return Nodes(1, nodes[pick % nodes.size()]);
 }
 
 void Director::Inject(const scenario::Event& what, const Nodes& targets, DoneEvent event) {
@@ -269,7 +282,6 @@ void Director::Inject(const scenario::Event& what, const Nodes& targets, DoneEve
   }
   if (const auto* asked = std::get_if<scenario::Slow>(&what)) {
     scenario::Slow slow = *asked;
-    slow.by.least = slow.by.most = faults_->Draw(slow.by);
     if (targets.empty()) Impair(slow, slow.lasts, event);
     for (const NodeId node : targets) {
       slow.who = {scenario::Process::Role::kNode, static_cast<uint32_t>(node.value())};

@@ -25,6 +25,7 @@ struct Means {
   std::function<void(const scenario::Load&)> set_load = {};
   std::function<Lsn()> verified_end = {};  // a trim goes this far
   std::function<std::string(NodeId)> zone_of = {};
+  bool allows_protocol_errors = false;
 };
 
 // Each event begins at its time, whatever the earlier ones are doing, so swaps may compete.
@@ -47,6 +48,11 @@ class Director {
   // Ends all faults, and waits for the events that have begun.
   Task<void> Finish();
 
+  // Starts a node again that has crashed, unless the plan has killed or restarted it since.
+  void Revive(NodeId node);
+  bool IsBeingRemoved(NodeId node) const { return faults_->IsDismissed(node); }
+
+  const Means& means() const { return means_; }
   // In the order in which they ended.
   const std::vector<DoneEvent>& done() const { return done_; }
 
@@ -55,14 +61,14 @@ class Director {
 
   // An occurrence of the action, which has not begun.
   DoneEvent Due(const Action& action, Instant due);
-  Task<void> Perform(scenario::Event what, DoneEvent event, bool repeats);
+  Task<void> Perform(Action action, DoneEvent event);
   Task<void> Swap(scenario::Swap swap, DoneEvent event);
   Task<Status> SwapOnce(scenario::Swap swap, DoneEvent* event);
   Task<void> Trim(DoneEvent event);
   Task<void> RunProcedure(scenario::Admin admin, DoneEvent event, bool repeats);
   Task<void> Undrain(NodeId node);
   // Empty unless the event names nodes by a role, or one by its number.
-  Task<StatusOr<Nodes>> FindTargets(scenario::Event what);
+  Task<StatusOr<Nodes>> FindTargets(scenario::Event what, uint64_t pick);
   void Inject(const scenario::Event& what, const Nodes& targets, DoneEvent event);
   // Records a fault that has begun at `event.at`, or why it has not.
   void Injected(DoneEvent event, const Status& status);

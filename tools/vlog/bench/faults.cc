@@ -18,18 +18,13 @@ Faults::~Faults() {
   }
 }
 
-Duration Faults::Draw(const scenario::Span& span) {
-  const auto range = static_cast<uint64_t>((span.most - span.least).count()) + 1;
-  return span.least + Duration(static_cast<int64_t>(env_.RandomBelow(range)));
-}
-
 void Faults::UndoAfter(const Lasts& lasts, std::function<void()> undo) {
   const uint64_t number = next_undo_++;
   async::Scheduler& scheduler = env_.scheduler();
   undos_[number].second = std::move(undo);
   if (lasts)
     undos_[number].first =
-        scheduler.StartTimer(scheduler.Now() + Draw(*lasts), [this, number] { Undo(number); });
+        scheduler.StartTimer(scheduler.Now() + lasts->least, [this, number] { Undo(number); });
 }
 
 void Faults::Undo(uint64_t number) {

@@ -16,7 +16,7 @@ namespace vlog::cli::bench {
 // Thread rule: the shell's loop, on the main thread. All that it is given outlives it.
 class Faults {
  public:
-  using Lasts = std::optional<scenario::Span>;  // none: until Heal()
+  using Lasts = std::optional<scenario::Span>;  // drawn already; none: until Heal()
   // Gets the end of each fault.
   using Tell = std::function<void(DoneEvent)>;
 
@@ -42,12 +42,17 @@ class Faults {
 
   [[nodiscard]] const std::vector<NodeId>& members() const { return members_; }
   [[nodiscard]] bool IsUp(NodeId node) const;
+  [[nodiscard]] bool IsFrozen(NodeId node) const {
+    return pauses_.contains(own_.processes().pid(node));
+  }
   void Admit(NodeId node) { members_.push_back(node); }
+  // The node is being removed, so it may stop by itself.
+  void Dismiss(NodeId node) { dismissed_.insert(node); }
+  [[nodiscard]] bool IsDismissed(NodeId node) const { return dismissed_.contains(node); }
   // Switches off a node that was removed.
   void Retire(NodeId node);
   // Whether a restart of the node is expected to end with it serving.
   void ExpectServing(NodeId node, bool expected);
-  Duration Draw(const scenario::Span& span);
 
  private:
   [[nodiscard]] Status CheckUp(NodeId node) const;
@@ -65,6 +70,7 @@ class Faults {
   std::set<NodeId> down_;
   std::map<NodeId, uint64_t> kills_;
   std::set<NodeId> unexpected_;
+  std::set<NodeId> dismissed_;
   std::map<pid_t, int> pauses_;
   std::vector<scenario::Event> link_faults_;
   std::map<uint64_t, std::pair<async::TimerId, std::function<void()>>> undos_;

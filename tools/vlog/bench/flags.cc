@@ -73,6 +73,12 @@ void AddEvents(CLI::App* bench, bench::Arguments* arguments) {
           "types and, on nodes that bench started, kill the leader)")
       ->type_name("'TIME EVENT'")
       ->allow_extra_args(false);
+  AddNumber(bench, "--seed", &arguments->setup.seed,
+            "Seed of random events, as in vlog-sim; each further run of a variant\n"
+            "takes the next one (default: 1)");
+  bench->add_flag("--allow-protocol-errors", arguments->allow_protocol_errors,
+                  "Do not fail a run in which a registered protocol throws an exception\n"
+                  "or makes an invalid send");
   bench->add_flag("--calm", arguments->calm, "Run the load without swaps or faults");
   bench
       ->add_option_function<std::vector<std::string>>(

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
-#include <random>
 
 #include "env/real/temp_directory.h"
 #include "registry/lookup.h"
+#include "sim/scenario/draw.h"
 #include "sim/scenario/parse.h"
 #include "sim/trace/messages.h"
 #include "sim/trace/placement.h"
@@ -36,16 +36,12 @@ Stage StageOf(const Arguments& arguments, bool own_nodes, std::vector<std::strin
     return kind == registry::Types().front().name;
   });
   std::stable_partition(kinds.begin(), kinds.end(), engine::IsEngineKind);
-  auto draw = [] {
-    static std::mt19937_64 random{std::random_device()()};
-    return std::uniform_real_distribution<double>()(random);
-  };
   const bool on_engine = engine::IsEngineKind(kinds.front());
   return {arguments.setup.time,
           own_nodes,
           arguments.scenario.nodes,
           std::move(kinds),
-          draw,
+          arguments.setup.seed,
           arguments.setup.writers + arguments.setup.readers,
           !arguments.scenario.zones.empty(),
           on_engine};
@@ -66,11 +62,16 @@ class OneRun {
         outcome_(outcome) {
     result_.setup = arguments_.setup;
     result_.setup.own_connections |= std::ranges::any_of(arguments_.events, NeedsOwnLinks);
+    result_.setup.own_nodes = on_own_nodes_;
     result_.setup.keeps_appends = !arguments_.messages.empty();
   }
 
   Task<int> Run() {
     Status done = co_await RunToTheEnd();
+    if (!done.ok() && own_ != nullptr) {
+      for (const auto& [node, why] : own_->processes().TakeExits())
+        done = absl::UnavailableError(Message(done) + "; " + Message(why));
+    }
     // The nodes are needed until their clients are closed.
     Status closed = co_await shell_.Close();
     own_.reset();
@@ -157,9 +158,11 @@ class OneRun {
       Operator commands(cluster->env().scheduler(), shell_.arguments().cluster, log_,
                         on_own_nodes_ ? scratch_->path() : "");
       Means means{own_.get(), wires_.get(), &commands};
+      means.allows_protocol_errors = arguments_.allow_protocol_errors;
       means.zone_of = [this](NodeId node) { return arguments_.scenario.ZoneOf(node); };
       BenchRun run(*log, std::move(clients), means, &result_);
       run_ = &run;
+      result_.started = IsoTime(cluster->env().WallNow());
       co_await run.Run(std::move(actions));
       run_ = nullptr;
     }
@@ -223,6 +226,10 @@ class OneRun {
   StatusOr<std::vector<Action>> Plan(std::vector<std::string> kinds) {
     const Stage stage = StageOf(arguments_, on_own_nodes_, std::move(kinds));
     first_kind_ = stage.kinds.front();
+    if (!arguments_.plan.empty()) {
+      std::vector<size_t> kept;
+      first_kind_ = Drawn(arguments_.scenario, stage.seed, stage.kinds, &kept).log.kind;
+    }
     if (arguments_.calm) return std::vector<Action>();
     if (arguments_.events.empty()) return UsualActions(stage);
     StatusOr<std::vector<Action>> actions = PlanActions(arguments_.events, stage);
@@ -302,7 +309,7 @@ class OneRun {
     setup.nodes = static_cast<uint32_t>(cluster->members().nodes.size());
     log_ = absl::StrCat("bench-", now.unix_millis);
     client::NewLog made;
-    made.kind = arguments_.plan.empty() ? first_kind_ : arguments_.scenario.log.kind;
+    made.kind = first_kind_;
     made.placement = trace::PlacementOf(arguments_.scenario.log.place);
     made.policy = trace::PolicyOf(arguments_.scenario.log.place, made.kind, {});
     StatusOr<virtuallog::SharedLog*> log = co_await cluster->CreateLog(log_, std::move(made));

@@ -1,11 +1,11 @@
 #include "vlog/bench/plan.h"
 
 #include <algorithm>
-#include <cmath>
 #include <utility>
 
 #include "absl/strings/str_join.h"
 #include "engine/access.h"
+#include "sim/scenario/agenda.h"
 #include "sim/scenario/parse.h"
 
 namespace vlog::cli::bench {
@@ -94,26 +94,6 @@ Status Check(const scenario::Event& event, const Stage& stage) {
   return possible.ok() && IsForSimulator(event)
              ? Refused(event, "only the simulator, vlog-sim, can do that")
              : possible;
-}
-
-// When it happens again. Random moments are as far apart as those of a memoryless process.
-Duration Next(const scenario::When& when, Duration last, const Stage& stage) {
-  if (const auto* at = std::get_if<scenario::At>(&when)) return at->time;
-  if (const auto* every = std::get_if<scenario::Every>(&when)) return last + every->period;
-  double a_second = std::get<scenario::Sometimes>(when).a_second.value();
-  double seconds = -std::log(1 - stage.draw()) / a_second;
-  return last + std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
-}
-
-// Draws what `any` stands for, where that does not depend on the cluster's state.
-scenario::Event Drawn(scenario::Event event, const Stage& stage, NodeId weak_disk) {
-  if (auto* swap = std::get_if<scenario::Swap>(&event);
-      swap != nullptr && swap->kinds[0] == scenario::kAnyKind)
-    swap->kinds[0] =
-        stage.kinds[static_cast<size_t>(stage.draw() * static_cast<double>(stage.kinds.size()))];
-  if (auto* disk = std::get_if<scenario::Disk>(&event); disk != nullptr && disk->node == NodeId())
-    disk->node = weak_disk;
-  return event;
 }
 
 scenario::Event SwapTo(const std::string& kind, NodeId led_by) {
@@ -211,9 +191,12 @@ StatusOr<std::vector<Action>> PlanActions(const std::vector<scenario::TimedEvent
     if (admin != nullptr && admin->verb == scenario::Admin::Verb::kAdd)
       grown.nodes += scenario::Repeats(timed.when) ? kManyNodes : 1;
   }
-  const bool has_disks = std::ranges::any_of(
-      events, [](const auto& each) { return std::holds_alternative<scenario::Disk>(each.event); });
-  const NodeId weak_disk(has_disks ? 1 + static_cast<uint64_t>(stage.draw() * stage.nodes) : 0);
+  const scenario::Agenda agenda(events, stage.seed, stage.kinds, stage.nodes);
+  const auto add = [&](const scenario::DueEvent& due, std::optional<scenario::WhenReaches> when) {
+    auto [event, pick] = agenda.Draw(due.line, due.occurrence);
+    actions.push_back({due.at, std::move(event), std::move(when), due.line,
+                       scenario::Repeats(events[due.line].when), pick});
+  };
   for (size_t line = 0; line < events.size(); ++line) {
     const scenario::TimedEvent& timed = events[line];
     Status possible = Check(timed.event, grown);
@@ -224,27 +207,15 @@ StatusOr<std::vector<Action>> PlanActions(const std::vector<scenario::TimedEvent
             timed.event,
             "message triggers work only on nodes that the benchmark starts; leave out --cluster");
       }
-      actions.push_back(Action{Duration(0), Drawn(scenario::Turn(timed.event, 0), stage, weak_disk),
-                               *when, line});
-      continue;
+      add({Duration(0), line}, *when);
     }
     const auto* at = std::get_if<scenario::At>(&timed.when);
-    if (at != nullptr && at->time >= stage.time) {
+    const auto* every = std::get_if<scenario::Every>(&timed.when);
+    if ((at != nullptr && at->time >= stage.time) ||
+        (every != nullptr && every->period >= stage.time))
       return Refused(timed.event, "the run ends before this event is due; raise --time");
-    }
-    uint64_t turn = 0;
-    for (Duration time = Next(timed.when, Duration(0), stage); time < stage.time;) {
-      actions.push_back(Action{time, Drawn(scenario::Turn(timed.event, turn++), stage, weak_disk),
-                               std::nullopt, line, at == nullptr});
-      if (at != nullptr) break;
-      time = Next(timed.when, time, stage);
-    }
-    if (turn == 0 && std::holds_alternative<scenario::Every>(timed.when)) {
-      return Refused(timed.event, "the run ends before this event is due; raise --time");
-    }
   }
-  std::stable_sort(actions.begin(), actions.end(),
-                   [](const Action& a, const Action& b) { return a.at < b.at; });
+  for (const scenario::DueEvent& due : agenda.Until(stage.time)) add(due, std::nullopt);
   return actions;
 }
 

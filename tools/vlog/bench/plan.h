@@ -2,7 +2,6 @@
 #ifndef VLOG_TOOLS_VLOG_BENCH_PLAN_H_
 #define VLOG_TOOLS_VLOG_BENCH_PLAN_H_
 
-#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -20,6 +19,7 @@ struct Action {
   std::optional<scenario::WhenReaches> when = {};
   size_t line = 0;  // the same for the occurrences of one line
   bool repeats = false;
+  uint64_t pick = 0;  // as in scenario::DrawnEvent
 };
 
 struct Stage {
@@ -27,8 +27,7 @@ struct Stage {
   bool own_nodes;                  // else somebody else's, to which nothing may be done
   uint32_t nodes = 3;              // numbered from 1; of own ones
   std::vector<std::string> kinds;  // of loglets that there are
-  // Uniform in [0, 1), for what happens at random moments.
-  std::function<double()> draw = [] { return 0.5; };
+  uint64_t seed = 1;               // of what the events leave to chance
   uint32_t clients = 0;
   bool has_zones = false;
   bool on_engine = false;

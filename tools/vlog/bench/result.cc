@@ -24,6 +24,8 @@ void TakeEvents(std::vector<DoneEvent> events, Result* result) {
   counts.due = occurrences.size();
   for (const auto& [number, event] : occurrences) {
     const DoneEvent::Fate fate = event->planned.fate;
+    const bool late = Millis(event->at - event->due()) > measure::kLateEventMillis;
+    if (late && fate == DoneEvent::Fate::kBegan) ++counts.late;
     if (event->status.ok()) continue;
     ++(fate == DoneEvent::Fate::kBegan     ? counts.failed
        : fate == DoneEvent::Fate::kSkipped ? counts.skipped

@@ -59,6 +59,8 @@ struct Setup {
   bool poisson = false;
   uint32_t replicas = 0;      // of the first segment
   std::string scenario = {};  // the text of the plan's variant
+  uint64_t seed = 1;          // of the schedule of events
+  bool own_nodes = true;
 };
 
 // An append as it went, for a drawing.
@@ -68,7 +70,7 @@ struct SentAppend {
   std::optional<Lsn> at = {};  // if it was acknowledged
 };
 
-// Something that was done to the log or its nodes.
+// Something that was done to the log or its nodes, or that happened to them.
 struct DoneEvent {
   std::string kind;   // its first word, or "wipe", "return", "resume", "undrain" or "heal"
   std::string phase;  // that was under way; "": none was begun
@@ -96,6 +98,8 @@ struct DoneEvent {
     Fate fate = Fate::kBegan;
   } planned = {};
   bool listed = true;  // false: the results only count it
+  // Of what was observed rather than done, such as a failover or a crash; "" for all else.
+  std::string observed = {};
 
   Instant due() const { return planned.occurrence > 0 ? planned.due : at; }
   bool swap() const { return kind == "swap"; }
@@ -129,6 +133,7 @@ struct PeerResult {
 struct Result {
   Setup setup;
   Machine machine;
+  std::string started;  // when the load began, in ISO 8601
   Meter meter;
   measure::Figures figures;  // once the load has finished
   Duration ran{0};           // from the start until nothing more was sent

@@ -92,7 +92,8 @@ class Writer {
     json.Real("warmup_seconds", Millis(setup.warmup) / 1000)
         .Real("read_percent", setup.read_percent.value());
     json.Text("target", scenario::kTargets.at(static_cast<size_t>(setup.target)));
-    return json.Bool("own_connections", setup.own_connections).Finish();
+    json.Bool("own_connections", setup.own_connections).Bool("own_nodes", setup.own_nodes);
+    return json.Number("seed", setup.seed).Text("started", result_.started).Finish();
   }
 
   std::string VerdictJson() const {
@@ -190,6 +191,7 @@ class Writer {
       json.Text("kind", event.kind).Raw("at_ms", At(event.at)).Raw("due_ms", At(event.due()));
       if (!event.swap() && event.call > Duration(0)) json.Raw("call_ms", Short(Millis(event.call)));
       if (event.asked) json.Text("what", scenario::Print(*event.asked));
+      if (!event.observed.empty()) json.Text("what", event.observed).Bool("observed", true);
       if (!event.phase.empty()) json.Text("phase", event.phase);
       if (!event.status.ok()) json.Text("error", Message(event.status));
       if (event.swap()) AddSwap(event, &json);

@@ -1,7 +1,9 @@
 #include "vlog/bench/result_text.h"
 
+#include <algorithm>
 #include <cmath>
 
+#include "base/user_text.h"
 #include "sim/scenario/parse.h"
 #include "vlog/output.h"
 
@@ -9,7 +11,6 @@ namespace vlog::cli::bench {
 namespace {
 
 constexpr double kSparseMillis = 10;  // between two records: as long as many a pause
-constexpr double kLateEventMillis = 50;
 constexpr char kTooLong[] = ": this machine was overloaded, so all times below are too high.\n";
 
 bool HasLatencies(const Result& result, const measure::OperationFigures& figures) {
@@ -81,6 +82,10 @@ std::string Verdict(const Result& result) {
     absl::StrAppend(&out, Grouped(result.failed), " appends failed, ", Grouped(result.unknown),
                     " of them with an unknown outcome; the first: ", Message(result.failure), "\n");
   }
+  for (const DoneEvent& event : result.events) {
+    if (!event.observed.empty() && !event.status.ok())
+      absl::StrAppend(&out, "THE RUN FAILED: ", PrintableLines(Message(event.status)), "\n");
+  }
   if (const std::string events = result.figures.events.Text(); !events.empty())
     out += events + ".\n";
   return out;
@@ -121,6 +126,10 @@ std::string EventTable(const Result& result) {
   for (const DoneEvent& event : result.events) {
     double at = Millis(event.at - result.meter.started()) / 1000;
     absl::StrAppendFormat(&out, "%7.2f  ", at);
+    if (!event.observed.empty()) {
+      out += Printable(event.observed) + "\n";
+      continue;
+    }
     out += event.measured ? absl::StrFormat("%-22s", NameOf(event)) : NameOf(event);
     if (event.measured) out += PauseText(result, event);
     if (!event.status.ok()) absl::StrAppend(&out, " ", FailureText(event));
@@ -135,7 +144,7 @@ std::string EventTable(const Result& result) {
       std::optional<Duration> append = FirstAppend(result, event);
       out += append ? absl::StrFormat(" %7.1f", Millis(*append)) : absl::StrFormat(" %7s", "-");
     }
-    if (const double late = Millis(event.at - event.due()); late > kLateEventMillis)
+    if (const double late = Millis(event.at - event.due()); late > measure::kLateEventMillis)
       absl::StrAppendFormat(&out, "  began %.0f ms late", late);
     out += "\n";
   }
@@ -211,7 +220,7 @@ std::string BesideTable(const Result& result) {
         result.setup.readers > 0 && peer.figures.Find(measure::Operation::kDelivery) == nullptr;
     absl::StrAppend(&terms, name, ": ", peer.terms, unread ? ". It had no readers.\n" : ".\n");
   }
-  size_t events = result.events.size();
+  const auto events = std::ranges::count(result.events, "", &DoneEvent::observed);
   if (events > 0)
     absl::StrAppend(&terms, "Only this log had ", events,
                     " events (swaps or faults) during its run.\n");
@@ -247,6 +256,8 @@ std::string LoadLines(const Result& result) {
                           Grouped(setup.outstanding));
   }
   if (setup.in_memory) out += "The nodes use an in-memory file system, so fsync costs nothing.\n";
+  absl::StrAppend(&out, "The load began at ", result.started, ", and --seed ", setup.seed,
+                  " repeats its events.\n");
   return out;
 }
 
@@ -277,8 +288,11 @@ std::string ExpectationLines(const Result& result) {
 std::string ShortResultText(const Result& result) {
   std::string out = Warnings(result) + Verdict(result);
   for (const DoneEvent& event : result.events) {
-    if (!event.status.ok()) absl::StrAppend(&out, NameOf(event), FailureText(event), "\n");
+    if (!event.status.ok() && event.observed.empty())
+      absl::StrAppend(&out, NameOf(event), FailureText(event), "\n");
   }
+  if (const auto unplanned = std::ranges::count(result.events, "segment", &DoneEvent::kind))
+    absl::StrAppend(&out, "Unplanned segments: ", unplanned, ".\n");
   for (const PeerResult& peer : result.beside) {
     if (!peer.status.ok()) absl::StrAppend(&out, peer.name, ": ", Message(peer.status), "\n");
   }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "local_cluster/process.h"
-#include "vlog/bench/segment_facts.h"
 
 namespace vlog::cli::bench {
 namespace {
@@ -93,6 +92,7 @@ Task<void> BenchRun::Run(std::vector<Action> actions) {
   // The CPU time of a node ends with its process.
   if (std::ranges::any_of(actions, IsFault, &Action::event)) load_.MeasureCpu(nullptr);
   meter_->NoteChain(*log_.known_chain(), start);
+  onlooker_.Look();
   looking_.Spawn(WatchChain());
   looking_.Spawn(live_.Run());
   if (wires_ != nullptr) looking_.Spawn(AwaitWarmUp());
@@ -145,6 +145,7 @@ Task<void> BenchRun::WatchChain() {
     Status changed =
         co_await log_.AwaitChainChange(log_.chain_version(), scheduler_.Now() + kLookEvery);
     meter_->NoteChain(*log_.known_chain(), scheduler_.Now());
+    onlooker_.Look();
     if (absl::IsCancelled(changed)) break;
   }
 }
@@ -177,15 +178,13 @@ void BenchRun::Conclude() {
     const checker::Report& judged = history_->Finish();
     if (!judged.ok) result_->violation = judged.violation + ": " + judged.explanation;
   }
-  TakeEvents(director_.done(), result_);
+  onlooker_.Look();
+  std::vector<DoneEvent> events = director_.done();
+  events.insert(events.end(), onlooker_.events().begin(), onlooker_.events().end());
+  TakeEvents(std::move(events), result_);
   const Setup& setup = result_->setup;
   result_->figures.replication = {setup.nodes, setup.replicas, setup.copies_before_ack};
-  std::shared_ptr<const virtuallog::Chain> chain = log_.known_chain();
-  for (const virtuallog::Segment& segment : chain->segments()) {
-    SegmentFacts facts = FactsOf(log_, segment);
-    result_->segments.push_back({segment.index, segment.base, chain->EndOf(segment.index),
-                                 segment.made.kind, segment.made.reason, facts.leader});
-  }
+  result_->segments = onlooker_.segments();
 }
 
 }  // namespace vlog::cli::bench

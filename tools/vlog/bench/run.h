@@ -8,6 +8,7 @@
 #include "sim/measure/follower.h"
 #include "vlog/bench/director.h"
 #include "vlog/bench/live.h"
+#include "vlog/bench/onlooker.h"
 #include "vlog/bench/writers.h"
 
 namespace vlog::cli::bench {
@@ -38,7 +39,7 @@ class BenchRun {
   Means WithClients(Means means);
   Task<void> Read(Reader* reader);
   Task<void> AwaitWarmUp();
-  // Notes each new segment when this process hears of it.
+  // Notes each new segment when this process hears of it, and looks after the nodes.
   Task<void> WatchChain();
   Task<void> CheckTails(Instant end);
   std::optional<double> LastPause() const;
@@ -56,6 +57,7 @@ class BenchRun {
   Writers load_;
   measure::Load* tails_ = nullptr;  // while it runs
   Director director_;
+  Onlooker onlooker_{log_, director_};
   std::vector<std::unique_ptr<Reader>> readers_;
   Live live_;
   bool over_ = false;  // for those that only look on

@@ -1,5 +1,8 @@
 #include "vlog/bench/segment_facts.h"
 
+#include <algorithm>
+#include <memory>
+
 #include "client/cluster_view.h"
 #include "virtuallog/swap_guard.h"
 
@@ -10,19 +13,48 @@ constexpr Duration kAnswer = std::chrono::milliseconds(500);
 constexpr Duration kLeaderPoll = std::chrono::milliseconds(20);
 constexpr Duration kLeaderTimeout = std::chrono::seconds(5);
 
-// The nodes that say of themselves that they lead the loglet.
-Task<std::vector<NodeId>> LeadersOf(client::Cluster& cluster, LogletId id) {
+// For the other replicas, once a majority and a leader have answered.
+constexpr Duration kLastAnswers = std::chrono::milliseconds(20);
+
+// Answers may arrive after their round.
+struct LeaderRound {
+  explicit LeaderRound(async::Scheduler& scheduler) : changed(scheduler) {}
+  size_t open = 0;
+  size_t answered = 0;
   std::vector<NodeId> leaders;
-  for (const auto& [node, member] : cluster.members().nodes) {
-    Instant deadline = cluster.env().scheduler().Now() + kAnswer;
-    StatusOr<server::NodeStatus> status = co_await cluster.nodes().StatusOf(node, deadline);
-    if (!status.ok()) continue;
-    for (const server::LogletStatus& hosted : status->loglets) {
-      bool leads = hosted.loglet.id == id && hosted.loglet.role == "leader";
-      if (leads) leaders.push_back(node);
-    }
+  async::Event changed;
+};
+
+Task<void> AskWhetherItLeads(Task<StatusOr<server::NodeStatus>> call, NodeId node, LogletId id,
+                             std::shared_ptr<LeaderRound> round) {
+  const StatusOr<server::NodeStatus> status = co_await std::move(call);
+  --round->open;
+  round->changed.NotifyAll();
+  if (!status.ok()) co_return;
+  ++round->answered;
+  for (const server::LogletStatus& hosted : status->loglets) {
+    if (hosted.loglet.id == id && hosted.loglet.role == "leader") round->leaders.push_back(node);
   }
-  co_return std::move(leaders);
+}
+
+// The replicas that say of themselves that they lead the loglet.
+Task<std::vector<NodeId>> LeadersOf(client::Cluster& cluster, LogletId id,
+                                    std::vector<NodeId> replicas, Answers answers,
+                                    async::TaskGroup& calls) {
+  async::Scheduler& scheduler = cluster.env().scheduler();
+  const auto round = std::make_shared<LeaderRound>(scheduler);
+  Instant deadline = scheduler.Now() + kAnswer;
+  for (const NodeId node : replicas) {
+    if (!answers(node)) continue;
+    ++round->open;
+    calls.Spawn(AskWhetherItLeads(cluster.nodes().StatusOf(node, deadline), node, id, round));
+  }
+  for (Status waited; waited.ok() && round->open > 0;) {
+    if (!round->leaders.empty() && 2 * round->answered > replicas.size())
+      deadline = std::min(deadline, scheduler.Now() + kLastAnswers);
+    waited = co_await round->changed.Wait(deadline);
+  }
+  co_return round->leaders;
 }
 
 }  // namespace
@@ -39,7 +71,8 @@ SegmentFacts FactsOf(virtuallog::SharedLog& log, const virtuallog::Segment& segm
   return facts;
 }
 
-Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLog& log) {
+Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLog& log,
+                                  Answers answers, async::TaskGroup& calls) {
   async::Scheduler& scheduler = cluster.env().scheduler();
   Instant end = scheduler.Now() + kLeaderTimeout;
   while (scheduler.Now() < end) {
@@ -47,7 +80,8 @@ Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLo
     SegmentFacts facts = FactsOf(log, last);
     if (facts.copies > 0 && !facts.elects) co_return facts.leader;
     LogletId id{log.name(), last.index, last.made.id};
-    std::vector<NodeId> leaders = co_await LeadersOf(cluster, std::move(id));
+    std::vector<NodeId> leaders =
+        co_await LeadersOf(cluster, std::move(id), facts.replicas, answers, calls);
     if (leaders.size() == 1) co_return leaders.front();
     Status slept = co_await scheduler.Sleep(kLeaderPoll);
     VLOG_CO_RETURN_IF_ERROR(slept);

@@ -2,6 +2,9 @@
 #ifndef VLOG_TOOLS_VLOG_BENCH_SEGMENT_FACTS_H_
 #define VLOG_TOOLS_VLOG_BENCH_SEGMENT_FACTS_H_
 
+#include <functional>
+
+#include "async/task_group.h"
 #include "client/cluster.h"
 #include "sim/scenario/event.h"
 
@@ -16,9 +19,13 @@ struct SegmentFacts {
 };
 SegmentFacts FactsOf(virtuallog::SharedLog& log, const virtuallog::Segment& segment);
 
+// False of a node that is known to be down or frozen.
+using Answers = std::function<bool(NodeId)>;
+
 // Who orders the records of the log's last segment now; 0: a client. kUnavailable: nobody does, or
-// more than one node says so, for 5 s.
-Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLog& log);
+// more than one node says so, for 5 s. Requests to slow nodes may outlast the call, in `calls`.
+Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLog& log,
+                                  Answers answers, async::TaskGroup& calls);
 
 }  // namespace vlog::cli::bench
 

@@ -15,6 +15,7 @@ constexpr char kComparisonShape[] = R"({"files": [{
   "name": "", "kind": "", "seconds": 0, "choices?": {"*": ""}, "left_out?": [""],
   "scenario?": "", "runs": [{
     "events_due?": 0, "events_failed?": 0, "events_unstarted?": 0, "events_skipped?": 0,
+    "events_late?": 0,
     "cluster_nodes?": 0, "log_replicas?": 0, "log_write_quorum?": 0,
     @OPERATIONS@, "generator_late_p99_ms?": 0,
     "seed": 0, "ok": 0, "appends_per_s": 0, "p50_ms": 0, "p90_ms": 0, "p99_ms": 0, "p999_ms": 0,

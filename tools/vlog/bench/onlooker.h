@@ -1,0 +1,44 @@
+// Notes what happens in a run beside its plan: segments, and the failures of the benchmark's nodes.
+#ifndef VLOG_TOOLS_VLOG_BENCH_ONLOOKER_H_
+#define VLOG_TOOLS_VLOG_BENCH_ONLOOKER_H_
+
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "vlog/bench/director.h"
+
+namespace vlog::cli::bench {
+
+// Thread rule: the shell's loop, on the main thread. All that it is given outlives it.
+class Onlooker {
+ public:
+  Onlooker(virtuallog::SharedLog& log, Director& director) : log_(log), director_(director) {}
+
+  // Call it at the start, at the end, after each change of the chain, and at short intervals.
+  void Look();
+
+  // All that it has seen, including those that the chain has dropped since.
+  [[nodiscard]] const std::vector<ChainSegment>& segments() const { return segments_; }
+  // A definite error has a status that is not OK.
+  [[nodiscard]] const std::vector<DoneEvent>& events() const { return events_; }
+
+ private:
+  void LookAtChain();
+  void LookAtNodes(local_cluster::LocalCluster& nodes);
+  void Note(const char* kind, NodeId node, std::string what, Status status = Status());
+
+  virtuallog::SharedLog& log_;
+  Director& director_;
+  const Means& means_ = director_.means();
+  std::vector<ChainSegment> segments_;
+  std::vector<DoneEvent> events_;
+  std::map<NodeId, int> exits_;
+  std::set<std::pair<NodeId, bool>> logged_;  // a node, and whether it was an error or a stall
+};
+
+}  // namespace vlog::cli::bench
+
+#endif  // VLOG_TOOLS_VLOG_BENCH_ONLOOKER_H_
