@@ -226,9 +226,11 @@ class Callbacks:
 
     def load(self, given: _ffi.Input, data: bytes) -> bytes:
         snapshot, start, size, error = given.data, ctypes.c_void_p(), ctypes.c_size_t(), _ffi.ErrorText()
+        self.unreadable = False  # If it becomes true, the machine is not to blame for its exception.
 
         def read() -> bytes:
             if self.session.lib.vlog_snapshot_next(snapshot, ctypes.byref(start), ctypes.byref(size), ctypes.byref(error)):
+                self.unreadable = True
                 raise OSError("the snapshot cannot be read: " + error.text.decode(errors="replace"))
             return ctypes.string_at(start, size.value)
 
@@ -255,7 +257,8 @@ class Callbacks:
                     self.machine.version = given.version
                 code, result = 0, method(given, _ffi.bytes_of(given))
             except BaseException as error:
-                _ffi.logger.exception("the machine's %s() failed", method.__name__)
+                if method != self.load or not self.unreadable:
+                    _ffi.logger.exception("the machine's %s() failed", method.__name__)
                 code, result = 1, f"{type(error).__name__}: {error}".encode(errors="replace")
             if isinstance(result, bytes):
                 self.session.lib.vlog_buffer_append(output, result, len(result))

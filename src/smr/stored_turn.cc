@@ -51,6 +51,7 @@ Rows EncodeRows(const StorePlace& stored, const Place& before) {
 Rows EncodeLoadedRows(const StorePlace& stored, const Place& before) {
   Rows rows = EncodeRows(stored, before);
   for (const char* name : {kSkippedRow, kMismatchRow, kHeartbeatsRow}) rows.try_emplace(name);
+  for (const auto& [key, piece] : stored.place.parts.pieces()) rows[key] = *piece;
   return rows;
 }
 

@@ -47,6 +47,18 @@ TEST_CASE("Agenda: each event is due as its line says") {
   CHECK(due.back().at < scenario.end);
 }
 
+TEST_CASE("Agenda: neither a variable in a line nor the order of the types changes a draw") {
+  const auto agenda = [](const std::string& lasts, std::vector<std::string> kinds) {
+    const std::string lines = "sometimes kill any for " + lasts + ", 2/s\nevery 1s swap to any\n";
+    return scenario::Agenda(Parsed(lines + "9s end\n").events, 1, std::move(kinds), 3);
+  };
+  const scenario::Agenda first = agenda("1s", {"raft", "paxos"});
+  const scenario::Agenda second = agenda("2s", {"paxos", "raft"});
+  CHECK(first.Until(seconds(9)) == second.Until(seconds(9)));
+  CHECK(first.Draw(0, 3).pick == second.Draw(0, 3).pick);
+  CHECK(first.Draw(1, 3).event == second.Draw(1, 3).event);
+}
+
 TEST_CASE("Agenda: all variants get the same faults, in the simulator too") {
   const auto faults = [](const std::string& more, uint64_t seed) {
     const Scenario scenario = Parsed("sometimes pause any for 1..50ms, 5/s\n" + more + "2s end\n");

@@ -103,6 +103,7 @@ class Ledger final : public smr::StoredMachine {
       incoming_ += *piece;
     }
     stuck_ = false;
+    unwritten_ = Has("loads only into memory");
     const std::string bytes = std::exchange(incoming_, "");
     Decoder in(bytes);
     state_.total = in.Fixed<int64_t>() + (Has("load merges") ? state_.total : 0);
@@ -136,7 +137,7 @@ class Ledger final : public smr::StoredMachine {
       disk_.rows[name] = value.substr(0, Has("cuts long rows") ? 65'535 : value.size());
       if (Has("rows as text")) disk_.rows[name].resize(value.find('\0'));
     }
-    disk_.state = state_;
+    if (!std::exchange(unwritten_, false)) disk_.state = state_;
     return absl::OkStatus();
   }
   Status Persist() override {
@@ -169,6 +170,7 @@ class Ledger final : public smr::StoredMachine {
   bool migrated_ = true;
   bool opened_ = false;
   bool stuck_ = false;
+  bool unwritten_ = false;
 };
 
 Status Check(const std::string& trait, int commands) {
@@ -213,6 +215,7 @@ TEST_CASE("Planted bugs: the check names the duty that each one breaks") {
       {"stale timer", kDiscards},
       {"persists only its rows", kKeeps},
       {"rows wait for Persist", kKeeps},
+      {"loads only into memory", kKeeps},
       {"rolls back", "must not depend on where the commits fall"},
       {"misses its own writes", "must not depend on where the commits fall"},
       {"locks itself out", "fails: it is locked"},

@@ -40,9 +40,12 @@ Agenda::Agenda(std::vector<TimedEvent> lines, uint64_t seed, std::vector<std::st
     : lines_(std::move(lines)),
       kinds_(std::move(kinds)),
       weak_disk_(1 + KeyOfText(absl::StrCat(seed, " weak disk")) % std::max(nodes, 1U)) {
+  std::ranges::sort(kinds_);  // The two programs list them in different orders.
   std::map<std::string, int> repeats;
   for (const TimedEvent& line : lines_) {
-    const std::string text = Print(line);
+    const std::string event = Print(line.event);
+    const std::string text =
+        Print(TimedEvent{line.when, Heal()}) + event.substr(0, event.find(' '));
     keys_.push_back(KeyOfText(absl::StrCat(seed, " ", repeats[text]++, " ", text)));
   }
 }

@@ -1,7 +1,8 @@
 // The seeded schedule of a scenario's events, which the simulator and 'vlog bench' share. Pure.
 //
-// What is drawn for a line depends only on the seed and on the text of that line. All variants of a
-// file therefore get the same faults, and removing a line leaves the others as they were.
+// What is drawn for a line depends only on the seed, its trigger, its event's first word, and how
+// many such lines precede it. The variants of a file therefore get the same faults even if a
+// variable stands in the rest of the line, and removing a line leaves most others as they were.
 #ifndef VLOG_SIM_SCENARIO_AGENDA_H_
 #define VLOG_SIM_SCENARIO_AGENDA_H_
 

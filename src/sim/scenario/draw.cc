@@ -1,5 +1,6 @@
 #include "sim/scenario/draw.h"
 
+#include <algorithm>
 #include <random>
 #include <utility>
 
@@ -10,7 +11,9 @@ namespace vlog::scenario {
 Scenario Drawn(Scenario scenario, uint64_t seed, const std::vector<std::string>& kinds,
                std::vector<size_t>* kept) {
   std::mt19937_64 dice(seed);
-  if (scenario.log.kind == kAnyKind) scenario.log.kind = kinds[dice() % kinds.size()];
+  std::vector<std::string> sorted = kinds;  // The two programs list them in different orders.
+  std::ranges::sort(sorted);
+  if (scenario.log.kind == kAnyKind) scenario.log.kind = sorted[dice() % sorted.size()];
   const uint64_t share = std::exchange(scenario.draw, {}).thousandths;
   auto drops = [&] { return share > 0 && dice() % 100'000 >= share; };
   const size_t runs = scenario.runs.size();

@@ -105,7 +105,7 @@ class Replayer {
       if (store_ && turn < kInterruptedLoads - 1) store_->InterruptLoad(rest[size - 1].Text());
       rest = rest.subspan(size);
     }
-    if (!steps.empty()) Finish(steps.back());
+    if (!steps.empty()) Finish(steps.front().entry.time, steps.back());
     return known;
   }
 
@@ -124,10 +124,10 @@ class Replayer {
             : absl::StrCat(value.substr(0, kMostKeptBytes), "... with checksum ", Crc32c(value)));
   }
 
-  void Finish(const Step& last) {
+  void Finish(WallTime began, const Step& last) {
     if (store_) store_->InterruptLoad(last.Text());
     Step step{{last.entry.lsn + 1, last.entry.time, std::nullopt}};
-    step.rebase_millis = std::min(kRebaseMillis, step.entry.time.unix_millis / 2);
+    step.rebase_millis = std::min(kRebaseMillis, began.unix_millis);  // No time becomes negative.
     Play({&step, 1}, /*last=*/true);
     step.entry.time.unix_millis -= std::exchange(step.rebase_millis, 0);
     const int64_t never = step.entry.time.unix_millis + kLongestTimerMillis;

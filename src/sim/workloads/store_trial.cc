@@ -42,10 +42,9 @@ std::string RowText(const smr::Rows& rows, const std::string& name) {
 StoreTrial::StoreTrial(const MachineDriver& driver, smr::StoredMachine& store, Begin begin)
     : driver_(driver), store_(store), begin_(std::move(begin)) {
   if (!begin_("the snapshot of a new store")) return;
-  committed_ = Observe({});
-  empty_ = committed_.state;
+  empty_ = driver_.Save(store_);
   Commit("the store was opened", DrawChanges());
-  driver_.Compare("the state after a commit of rows alone", committed_.state, empty_,
+  driver_.Compare("the state after a commit of rows alone", committed_.state, empty_.state(),
                   "; a comparable snapshot or a digest must leave the replica's rows out",
                   kStoreRule);
   Persist();
@@ -87,7 +86,7 @@ void StoreTrial::Transact(const std::string& what, absl::FunctionRef<void(bool)>
 void StoreTrial::InterruptLoad(const std::string& after) {
   if (!begin_("the snapshot after " + after)) return;
   const MachineDriver::Saved saved = driver_.Save(store_);
-  const smr::Rows mark = {{"loading", "yes"}};
+  const smr::Rows mark = AllRows(/*loading=*/true);
   Commit(after, mark);
   Persist();
   // The checksum fails only after the last piece, and either Commit() or Open() can come next.
@@ -96,24 +95,38 @@ void StoreTrial::InterruptLoad(const std::string& after) {
     if (begin_(what)) MachineDriver::LoadInPart(store_, saved, bytes);
     const bool reopens = durable_ && (loads_ + (bytes == saved.bytes.size() ? 1 : 0)) % 2 == 0;
     const std::optional<smr::Rows> rows = reopens ? Reopen("after " + what) : std::nullopt;
-    // Other snapshots may bring rows of their own, and a store may start anew for a load.
-    if (rows && store_.has_comparable_images() && !(rows->empty() && IsEmpty()))
+    // A store may start anew for a load, and other snapshots may bring rows of their own.
+    if (rows && (rows->empty() ? !IsEmpty() : store_.has_comparable_images()))
       ExpectRows(*rows, committed_.rows, "after " + what);
     if (begin_("the commit after " + what)) driver_.Commit(store_, what, mark);
     Persist();
   }
   ++loads_;
-  // As a replica does, it writes all rows again, because the snapshot may have replaced them.
-  smr::Rows all = committed_.rows;
-  for (const char* name : kRowNames) all.try_emplace(name);
-  all["loading"] = "";
-  if (begin_("the repeated load of the snapshot after " + after)) driver_.Load(store_, saved, all);
-  committed_.rows = Changed({}, all);
+  // Only a change of the state shows whether a load reaches the disk.
+  Load(empty_, "the snapshot of a new store");
+  Commit("a load", mark);
+  Persist();
+  Load(saved, "the snapshot after " + after);
+}
+
+void StoreTrial::Load(const MachineDriver::Saved& saved, const std::string& what) {
+  const smr::Rows rows = AllRows(/*loading=*/false);
+  if (begin_("a load of " + what)) driver_.Load(store_, saved, rows);
+  if (begin_("the snapshot after a load of " + what)) committed_ = Observe(Changed({}, rows));
   Persist();
   if (!durable_) return;
-  const std::string when = "after a load of the snapshot after " + after;
-  if (const std::optional<smr::Rows> rows = Reopen(when)) ExpectRows(*rows, committed_.rows, when);
+  const std::string when = "after a load of " + what;
+  if (const std::optional<smr::Rows> found = Reopen(when))
+    ExpectRows(*found, committed_.rows, when);
   ExpectState(committed_, when, kKeeps);
+}
+
+// Around a load, a replica writes all rows that it needs, because the load may replace them.
+smr::Rows StoreTrial::AllRows(bool loading) {
+  smr::Rows rows = {{kRowNames[0], BinaryValue(commits_++, 100)},
+                    {"loading", loading ? "yes" : ""}};
+  for (const char* name : kRowNames) rows.try_emplace(name);
+  return rows;
 }
 
 StoreTrial::Committed StoreTrial::Observe(smr::Rows rows) const {
@@ -122,7 +135,7 @@ StoreTrial::Committed StoreTrial::Observe(smr::Rows rows) const {
 
 bool StoreTrial::IsEmpty() {
   MachineDriver::SetVersion(store_, 0);
-  const bool empty = driver_.StateOf(store_) == empty_;
+  const bool empty = driver_.StateOf(store_) == empty_.state();
   MachineDriver::SetVersion(store_, committed_.version);
   return empty;
 }

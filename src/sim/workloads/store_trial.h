@@ -25,7 +25,8 @@ class StoreTrial {
   // that work once, and reopens the store afterwards. `apply` gets true in exactly one of its
   // calls.
   void Transact(const std::string& what, absl::FunctionRef<void(bool counts)> apply);
-  // Interrupts a load of the present state, and then repeats it.
+  // Interrupts a load of the present state, then loads the state of a new store, and then the
+  // present one.
   void InterruptLoad(const std::string& after);
 
  private:
@@ -42,6 +43,8 @@ class StoreTrial {
   smr::Rows DrawChanges();
   void Commit(const std::string& after, const smr::Rows& changed);
   void Persist();
+  void Load(const MachineDriver::Saved& saved, const std::string& what);
+  smr::Rows AllRows(bool loading);
   // The rows that the trial has ever written; none after a failure.
   std::optional<smr::Rows> Reopen(const std::string& when);
   void ExpectRows(const smr::Rows& found, const smr::Rows& expected, const std::string& when) const;
@@ -54,7 +57,7 @@ class StoreTrial {
   uint64_t commits_ = 0;
   uint64_t transactions_ = 0;
   uint64_t loads_ = 0;
-  std::string empty_;  // the state of the new store
+  MachineDriver::Saved empty_;  // of the new store
   Committed committed_;
 };
 

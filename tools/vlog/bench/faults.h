@@ -48,6 +48,7 @@ class Faults {
   void Admit(NodeId node) { members_.push_back(node); }
   // The node is being removed, so it may stop by itself.
   void Dismiss(NodeId node) { dismissed_.insert(node); }
+  void Retain(NodeId node) { dismissed_.erase(node); }
   [[nodiscard]] bool IsDismissed(NodeId node) const { return dismissed_.contains(node); }
   // Switches off a node that was removed.
   void Retire(NodeId node);

@@ -96,6 +96,7 @@ Task<Status> Procedures::Remove(NodeId node, bool allow_fewer_copies) {
   faults_.ExpectServing(node, false);
   faults_.Dismiss(node);
   const Status done = co_await Command("remove", node, allow_fewer_copies);
+  if (!done.ok() && !over()) faults_.Retain(node);
   VLOG_CO_RETURN_IF_ERROR(done);
   if (std::ranges::count(faults_.members(), node) > 0) faults_.Retire(node);
   co_return UpdatePeers();
