@@ -97,7 +97,7 @@ class Ledger final : public smr::StoredMachine {
     if (Has("loads in place") || Has("load drops the rows")) disk_.state.total = state_.total = -1;
     if (Has("starts anew for a load")) disk_ = {};
     if (Has("load drops the rows")) disk_.rows.clear();
-    stuck_ = Has("stuck after a failed load");
+    stuck_ = Has("stuck after a failed load") || Has("keeps the error of a load");
     for (StatusOr<std::string> piece; (piece = image.Next()) != StatusOr<std::string>("");) {
       VLOG_RETURN_IF_ERROR(piece);
       incoming_ += *piece;
@@ -121,6 +121,7 @@ class Ledger final : public smr::StoredMachine {
     const bool again = std::exchange(opened_, true);
     if (again && (Has("locks itself out") || Has("in memory")))
       return absl::UnavailableError("it is locked");
+    if (Has("keeps the error of a load")) stuck_ = false;
     if (Has("loses what is not persisted")) disk_ = persisted_;
     if (Has("persists only its rows")) disk_.state = {};
     if (Has("rows wait for Persist")) disk_.rows = persisted_.rows;
@@ -208,7 +209,7 @@ TEST_CASE("Planted bugs: the check names the duty that each one breaks") {
       {"never overwrites", kRows},
       {"rows as text", kRows},
       {"cuts long rows", kRows},
-      {"load drops the rows", kRows},
+      {"load drops the rows", "an unfinished load must keep the rows"},
       {"commits by itself", kDiscards},
       {"upgrade commits by itself", kDiscards},
       {"keeps uncommitted work", kDiscards},
@@ -229,9 +230,9 @@ TEST_CASE("Planted bugs: the check names the duty that each one breaks") {
 }
 
 TEST_CASE("Planted bugs: a machine passes in every way that the contract allows") {
-  const std::string trait =
-      GENERATE("", "in memory", "files", "many versions", "timer stays", "loads in place",
-               "starts anew for a load", "loses what is not persisted");
+  const std::string trait = GENERATE("", "in memory", "files", "many versions", "timer stays",
+                                     "loads in place", "keeps the error of a load",
+                                     "starts anew for a load", "loses what is not persisted");
   const int commands = GENERATE(0, 1, 30, 1000);
   CAPTURE(trait, commands);
   CHECK(Message(Check(trait, commands)).empty());

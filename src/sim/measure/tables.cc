@@ -138,6 +138,10 @@ std::string Deviations(const ComparedFile& file, bool detailed) {
     }
     if (!sum.Text().empty())
       absl::StrAppend(&text, "  ", variant.Label(), ", all runs: ", sum.Text(), ".\n");
+    const auto failed = std::ranges::count(variant.runs, false, &ComparedRun::ok);
+    if (failed > 0 && !file.simulated)
+      absl::StrAppend(&text, "  ", variant.Label(), ": ", failed, " of ", variant.runs.size(),
+                      " runs FAILED.\n");
     if (!example.empty()) absl::StrAppend(&text, "    ", example, "\n");
     const Replication log =
         variant.runs.empty() ? Replication() : variant.runs[0].figures.replication;

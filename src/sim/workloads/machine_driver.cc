@@ -70,7 +70,8 @@ std::string DifferenceText(std::string_view found, std::string_view expected) {
                       from == 0 ? "" : absl::StrCat(" from byte ", from));
 }
 
-void MachineDriver::Guard(const std::string& what, absl::FunctionRef<Status()> call) const {
+void MachineDriver::Guard(const std::string& what, absl::FunctionRef<Status()> call,
+                          const char* duty) const {
   std::string why;
   try {
     if (Status done = call(); !done.ok()) why = " fails: " + Message(done);
@@ -79,18 +80,15 @@ void MachineDriver::Guard(const std::string& what, absl::FunctionRef<Status()> c
   } catch (...) {
     why = " throws";
   }
-  if (!why.empty()) fail_("the machine fails", what + why);
+  if (!why.empty()) fail_("the machine fails", what + why + duty);
 }
 
 std::unique_ptr<smr::Machine> MachineDriver::Make() const {
   std::unique_ptr<smr::Machine> machine = user_.make();
   if (machine == nullptr) fail_("the machine fails", "`make` returned no machine");
   if (auto* stored = dynamic_cast<smr::StoredMachine*>(machine.get()))
-    Guard("opening the store", [stored] {
-      Status opened = stored->Open().status();
-      if (opened.ok()) (void)stored->wakes();
-      return opened;
-    });
+    Guard("opening the store", [stored] { return stored->Open().status(); });
+  if (machine != nullptr) (void)Wakes(*machine);
   return machine;
 }
 
@@ -201,18 +199,21 @@ MachineDriver::Saved MachineDriver::Save(smr::Machine& machine) const {
   return saved;
 }
 
-void MachineDriver::Load(smr::Machine& machine, const Saved& saved, const smr::Rows& rows) const {
+void MachineDriver::Load(smr::Machine& machine, const Saved& saved, const smr::Rows& rows,
+                         const char* duty) const {
   PiecesOf pieces(saved.bytes);
   SetVersion(machine, saved.version);
   Status loaded = absl::CancelledError("it has thrown an exception");
-  Guard("loading its own snapshot", [&] {
-    loaded = machine.Load(pieces);
-    if (loaded.ok()) (void)machine.wakes();
-    return loaded.ok() ? CommitIfStored(machine, rows) : loaded;
-  });
+  Guard(
+      "loading its own snapshot",
+      [&] {
+        loaded = machine.Load(pieces);
+        if (loaded.ok()) (void)machine.wakes();
+        return loaded.ok() ? CommitIfStored(machine, rows) : loaded;
+      },
+      duty);
   if (!loaded.ok()) return;
-  Compare("the state after a snapshot was loaded", StateOf(machine), saved.state(),
-          "; loading must replace the whole state");
+  Compare("the state after a snapshot was loaded", StateOf(machine), saved.state(), duty);
   CheckInvariant(machine, "after a snapshot was loaded");
 }
 

@@ -58,13 +58,15 @@ class MachineDriver {
   Saved Save(smr::Machine& machine) const;
   // Commits `rows` with the loaded state. Also checks that the machine then has the same state, and
   // its invariant.
-  void Load(smr::Machine& machine, const Saved& saved, const smr::Rows& rows = {}) const;
+  void Load(smr::Machine& machine, const Saved& saved, const smr::Rows& rows = {},
+            const char* duty = "; loading must replace the whole state") const;
   // A load whose snapshot ends with an error after `bytes`. The machine may fail in any way.
   static void LoadInPart(smr::Machine& machine, const Saved& saved, size_t bytes);
   void CheckInvariant(const smr::Machine& machine, const std::string& when) const;
   void Compare(const std::string& what, std::string_view found, std::string_view expected,
                const std::string& note = "", const char* rule = kReplicasDiffer) const;
-  void Guard(const std::string& what, absl::FunctionRef<Status()> call) const;
+  void Guard(const std::string& what, absl::FunctionRef<Status()> call,
+             const char* duty = "") const;
 
  private:
   const SimMachine user_;

@@ -203,7 +203,11 @@ class Replayer {
     if (!saved_.digest) return;
     // Only a load shows which state such bytes hold.
     const MachineDriver::Saved now = driver_.Save(*machine_);
-    if (transcript_.rule.empty()) driver_.Load(*machine_, {bytes, digest, saved_.version});
+    if (transcript_.rule.empty()) {
+      driver_.Load(*machine_, {bytes, digest, saved_.version}, {},
+                   "; a frozen snapshot must not change with later entries, and loading must "
+                   "replace the whole state");
+    }
     if (transcript_.rule.empty()) driver_.Load(*machine_, now);
   }
 

@@ -5,11 +5,16 @@
 #include <numeric>
 
 #include "absl/strings/str_cat.h"
+#include "smr/catch_all.h"
 
 namespace vlog::testing {
 namespace {
 
 constexpr char kStoreRule[] = "the store's contract";
+constexpr char kReturnsRows[] =
+    "; the store must return the rows of its commits byte for byte, without the deleted ones";
+constexpr char kKeepsRows[] =
+    "; an unfinished load must keep the rows, unless it leaves a new store";
 constexpr char kKeeps[] = "; the store must keep a commit's state together with its rows";
 constexpr char kDiscards[] = "; opening the store must discard all that is not committed";
 
@@ -97,8 +102,13 @@ void StoreTrial::InterruptLoad(const std::string& after) {
     const std::optional<smr::Rows> rows = reopens ? Reopen("after " + what) : std::nullopt;
     // A store may start anew for a load, and other snapshots may bring rows of their own.
     if (rows && (rows->empty() ? !IsEmpty() : store_.has_comparable_images()))
-      ExpectRows(*rows, committed_.rows, "after " + what);
-    if (begin_("the commit after " + what)) driver_.Commit(store_, what, mark);
+      ExpectRows(*rows, committed_.rows, "after " + what, kKeepsRows);
+    // A store may keep the load's error until it is opened again.
+    const auto commit = [&] { return store_.Commit(mark); };
+    const bool committed = durable_ && !reopens && begin_("the commit after " + what) &&
+                           smr::CallMachine("Commit", commit).ok();
+    if (durable_ && !reopens && !committed) Reopen("after " + what);
+    if (!committed && begin_("the commit after " + what)) driver_.Commit(store_, what, mark);
     Persist();
   }
   ++loads_;
@@ -111,7 +121,9 @@ void StoreTrial::InterruptLoad(const std::string& after) {
 
 void StoreTrial::Load(const MachineDriver::Saved& saved, const std::string& what) {
   const smr::Rows rows = AllRows(/*loading=*/false);
-  if (begin_("a load of " + what)) driver_.Load(store_, saved, rows);
+  if (begin_("a load of " + what))
+    driver_.Load(store_, saved, rows,
+                 "; loading must replace the whole state, also after an interrupted load");
   if (begin_("the snapshot after a load of " + what)) committed_ = Observe(Changed({}, rows));
   Persist();
   if (!durable_) return;
@@ -179,13 +191,11 @@ std::optional<smr::Rows> StoreTrial::Reopen(const std::string& when) {
 }
 
 void StoreTrial::ExpectRows(const smr::Rows& found, const smr::Rows& expected,
-                            const std::string& when) const {
+                            const std::string& when, const char* duty) const {
   for (const char* name : kRowNames) {
     driver_.Compare(absl::StrCat("the row '", name, "' of the store, reopened ", when, ","),
                     RowText(found, name), RowText(expected, name),
-                    "; the store must return the rows of its commits byte for byte, without the "
-                    "deleted ones",
-                    kStoreRule);
+                    duty == nullptr ? kReturnsRows : duty, kStoreRule);
   }
 }
 

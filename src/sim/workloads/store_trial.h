@@ -47,7 +47,8 @@ class StoreTrial {
   smr::Rows AllRows(bool loading);
   // The rows that the trial has ever written; none after a failure.
   std::optional<smr::Rows> Reopen(const std::string& when);
-  void ExpectRows(const smr::Rows& found, const smr::Rows& expected, const std::string& when) const;
+  void ExpectRows(const smr::Rows& found, const smr::Rows& expected, const std::string& when,
+                  const char* duty = nullptr) const;
   void ExpectState(const Committed& expected, const std::string& when, const char* duty);
 
   const MachineDriver& driver_;

@@ -34,6 +34,6 @@ function writeEvents() {
     html('td', {}, row, event.error === undefined ? ms(event.gap_ms) : 'failed');
     html('td', {}, row, ms(event.call_ms));
     if (timed) for (const [key] of partNames) html('td', {}, row, ms(event.parts_ms?.[key]));
-    if (failed) html('td', { class: 'text' }, row, printable(event.error ?? '', 500));
+    if (failed) html('td', { class: 'text' }, row, errorText(event));
   }
 }

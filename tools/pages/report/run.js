@@ -157,6 +157,15 @@ function faultText(fault) {
 }
 
 /**
+ * @param {RunEvent} event
+ * @returns {string} its error; of a node's log in it, only the last line
+ */
+function errorText(event) {
+  const [first = '', ...log] = (event.error ?? '').trim().split('\n');
+  return printable(log.length === 0 ? first : `${first}; its log ends with: ${log.at(-1)}`, 500);
+}
+
+/**
  * @param {RunEvent} fault
  * @returns {number} when it was over, in milliseconds since the start
  */

@@ -69,7 +69,7 @@ function warnings() {
   }
   for (const event of run.events.filter((each) => each.kind !== 'swap' && each.error).slice(0, 3)) {
     const at = `${(event.at_ms / 1000).toFixed(2)} s`;
-    const error = printable(event.error ?? '', 200);
+    const error = errorText(event);
     found.push(event.observed ? `The run failed at ${at}: ${error}` : `${capital(faultText(event))} at ${at} did not happen: ${error}`);
   }
   found.push(...[eventsText([run.verdict]), missedRate ? '' : lowerBoundsText([run])].filter((text) => text));

@@ -43,7 +43,8 @@ void Onlooker::LookAtNodes(local_cluster::LocalCluster& nodes) {
       const bool failed = absl::StrContains(line, loglets::kProtocolFailed);
       if (!failed && !absl::StrContains(line, kProtocolStalled)) continue;
       if (!logged_.emplace(node, failed).second) continue;
-      const std::string what = absl::StrCat("node ", node.value(), " logged: ", line);
+      const std::string what = absl::StrCat(
+          "node ", node.value(), " logged: ", line.substr(line.find("a replication protocol")));
       const bool fails = failed && !means_.allows_protocol_errors;
       Note(failed ? "protocol error" : "stall", node, what,
            fails ? absl::InternalError(what) : Status());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/user_text.h"
 #include "sim/scenario/parse.h"
 
 namespace vlog::cli::bench {
@@ -14,6 +15,8 @@ void TakeEvents(std::vector<DoneEvent> events, Result* result) {
   std::map<size_t, const DoneEvent*> lines;
   for (const DoneEvent& event : events) {
     if (event.listed) result->events.push_back(event);
+    if (!event.observed.empty() && !event.status.ok() && result->figures.failed_event.empty())
+      result->figures.failed_event = Printable(event.observed);
     if (event.planned.occurrence == 0) continue;
     for (const DoneEvent** best :
          {&occurrences[event.planned.occurrence], &lines[event.planned.line]}) {
