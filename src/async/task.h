@@ -9,6 +9,8 @@
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
 
+#include "async/asio_settings.h"
+
 namespace vlog {
 
 template <typename T>

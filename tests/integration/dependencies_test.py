@@ -73,6 +73,12 @@ class Dependencies(fixture.Cluster):
         said = self.application("find_package(VirtualLog REQUIRED)", "VirtualLog::embedded", *without("Thrift", "Protobuf"),
                                 "-DCMAKE_PREFIX_PATH=" + self.path("installed"))
         self.assertRegex(said, "libthrift-dev.*leaves out VirtualLog::archive")
+        self.assertNotIn("two versions of Asio", said)
+        self.write("new/boost/version.hpp", '#define BOOST_LIB_VERSION "1_999"\n')
+        own = f"add_library(Boost::headers INTERFACE IMPORTED)\ntarget_include_directories(Boost::headers INTERFACE {self.path('new')})\n"
+        said = self.application(own + "find_package(VirtualLog REQUIRED)", "VirtualLog::embedded",
+                                "-DCMAKE_PREFIX_PATH=" + self.path("installed"))
+        self.assertRegex(said, "Warning.*this project uses 1.999 .*two versions of Asio")
 
     def test_it_says_what_is_left_out_and_why(self):
         said = self.application(SUBPROJECT, "VirtualLog::embedded", *without("tomlplusplus", "CLI11", "Lua51", "gRPC"))
