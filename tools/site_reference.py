@@ -27,6 +27,59 @@ GENERATE_TAGFILE = tags.xml
 HAVE_DOT = NO
 QUIET = YES
 """
+# The manual's table of the calls of each main class.
+TABLES = {"Store": "develop/cpp_api.html#stores", "BlockingLog": "develop/cpp_api.html#blocking-api",
+          "SharedLog": "develop/cpp_api.html#coroutine-api", "Member": "develop/embedded_nodes.html#operate-from-code",
+          "Workflows": "reference/calls.html#workflows",
+          "BlockingReplica": "develop/state_machines.html#propose-and-read",
+          "StoredMachine": "develop/databases.html#implement-the-store",
+          "BlockingConsumer": "reference/calls.html#stores-and-logs", "BlockingLease": "reference/calls.html#stores-and-logs"}
+TYPE = re.compile(r"^(struct|class|enum class|enum|using) (\w+)(?: final)? *[{:=]", re.M)
+
+
+def read_header(name: str) -> str:
+    return (ROOT / "src" / name).read_text(encoding="utf-8")
+
+
+def included_by(name: str, found: dict[str, None]) -> dict[str, None]:
+    """The header and all that it includes of this project, in a stable order."""
+    if name not in found:
+        found[name] = None
+        for other in re.findall(r'^#include "(?!absl/)(.+)"', read_header(name), re.M):
+            included_by(other, found)
+    return found
+
+
+def with_named_types(listed: list[str]) -> list[str]:
+    """Add the headers of the types that public declarations name, and of the fields of such structs."""
+    public = re.findall(r"^[\w/]+\.h$", (ROOT / "cmake/public_headers.txt").read_text(encoding="utf-8"), re.M)
+    headers = dict.fromkeys(listed)
+    private = re.compile(r"^ (private|protected):.*?^(?=};| public:)", re.M | re.S)
+    pending = [(name, private.sub("", read_header(name))) for name in listed]
+    seen = set()
+    while pending:
+        user, text = pending.pop()
+        words = set(re.findall(r"\b[A-Z]\w+", COMMENT.sub("", text)))
+        for name in (name for name in included_by(user, {}) if name in public):
+            source = read_header(name)
+            for found in (found for found in TYPE.finditer(source) if found[2] in words and (name, found[2]) not in seen):
+                seen.add((name, found[2]))
+                headers[name] = None
+                if found[1] in ("struct", "using"):
+                    end = source.index("};" if found[1] == "struct" else ";", found.start())
+                    pending.append((name, source[found.start():end]))
+    return list(headers)
+
+
+def with_class_comments(header: str) -> str:
+    """Repeat the header's opening comment on each of its classes, and point main classes to the manual."""
+    opening = re.match(r"(//.*\n)*", header)
+
+    def comment(found: re.Match[str]) -> str:
+        table = f"//\n// MANUAL:{TABLES[found['name']]}\n" if found["name"] in TABLES else ""
+        return f"{found['own']}{'//' * bool(found['own'])}\n".lstrip("\n") + f"{opening[0] if opening else ''}{table}{found['head']}"
+    return re.sub(r"^(?P<own>(?://.*\n)*)(?P<head>(?:template .*\n)?class (?P<name>\w+)(?: final)? *[{:])", comment,
+                  header, flags=re.M)
 
 
 def with_doc_comments(header: str) -> str:
@@ -37,6 +90,7 @@ def with_doc_comments(header: str) -> str:
         lines = re.sub(r"^ *(//|/?\*) ?", "", found[0].removesuffix("*/"), flags=re.M)
         text = "\n\n".join(f"@verbatim\n{part}\n@endverbatim" if re.search(r"^  ", part, re.M)
                            else re.sub(r"[\\@<>#%&]", r"\\\g<0>", part) for part in lines.split("\n\n"))
+        text = re.sub(r"MANUAL:([\w/.-]+)\\#(\S+)", r'The manual has a <a href="../../docs/\1#\2">table of these calls</a>.', text)
         mark = "<" if found["trailing"] else " @file\n" if found.start() == 0 else ""
         return f"/**{mark} {text.replace('*/', '* /')} */\n"
     return COMMENT.sub(convert, header)
@@ -50,10 +104,13 @@ def header_page(language: str, heading: str, output: Path, scratch: Path) -> str
     listing = (ROOT / "docs/reference/headers.md").read_text(encoding="utf-8")
     section = listing.split(f"\n## {heading}\n")[1].partition("\n## ")[0]
     work = scratch / output.name
-    for name in re.findall(r"`<(.+?)>`", section):
-        source = ROOT / "src/c" / name if language == "C" else ROOT / "src" / name.removeprefix("vlog/")
+    names = re.findall(r"`<(.+?)>`", section)
+    if language == "C++":
+        names = ["vlog/" + name for name in with_named_types([name.removeprefix("vlog/") for name in names])]
+    for name in names:
+        source = read_header("c/" + name) if language == "C" else with_class_comments(read_header(name.removeprefix("vlog/")))
         (work / name).parent.mkdir(parents=True, exist_ok=True)
-        (work / name).write_text(with_doc_comments(source.read_text(encoding="utf-8")), encoding="utf-8")
+        (work / name).write_text(with_doc_comments(source), encoding="utf-8")
     (work / "main.dox").write_text(f'/** @mainpage\nReturn to the <a href="../{output.name}.html">manual</a>. */')
     settings = (f'{DOXYFILE}PROJECT_NAME = "VirtualLog for {language}"\nHTML_OUTPUT = "{output}"\n'
                 f'OPTIMIZE_OUTPUT_FOR_C = {"YES" if language == "C" else "NO"}\n')

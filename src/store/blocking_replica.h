@@ -19,10 +19,11 @@ class StoreLoop;
 
 namespace vlog::smr {
 
-// Runs log and machine on a thread of its own; the machine is touched there and inside Read() only,
-// and outlives this. Store::OpenReplica() and the OpenReplica() functions make one. Errors are
-// those of Replica. A call waits for its `patience`, or else for the store's. One that would
-// deadlock inside Apply() or Read() fails with kFailedPrecondition.
+// Runs a machine on the thread of its store, which the store's other machines in memory share. A
+// StoredMachine gets a thread of its own. The machine is touched there and inside Read() only, and
+// outlives this. Store::OpenReplica() and the OpenReplica() functions make one. Errors are those of
+// Replica. A call waits for its `patience`, or else for the store's. One that would deadlock inside
+// Apply() or Read() fails with kFailedPrecondition.
 class BlockingReplica {
  public:
   static StatusOr<std::unique_ptr<BlockingReplica>> Start(

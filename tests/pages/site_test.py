@@ -57,6 +57,12 @@ class Site(unittest.TestCase):
     def test_the_reference_has_the_comments(self) -> None:
         self.assertIn("fencing token", read(self.folder / "api/cpp/classvlog_1_1BlockingLease.html"))
         self.assertIn("Opens a log", read(self.folder / "api/c/vlog_8h.html"))
+        self.assertIn("Deterministic", read(self.folder / "api/cpp/classvlog_1_1smr_1_1SmallMachine.html"))
+        self.assertIn("docs/develop/cpp_api.html#stores", read(self.folder / "api/cpp/classvlog_1_1Store.html"))
+
+    def test_the_reference_has_the_types_that_signatures_name(self) -> None:
+        for name in ("Retention", "ArchiveOptions", "AppenderOptions", "ReconfigureRequest", "Placement"):
+            self.assertTrue(list(self.folder.glob(f"api/cpp/struct*_1_1{name}.html")), name)
 
     def test_the_search_finds_guides_and_all_three_languages(self) -> None:
         window = browser.Browser()
