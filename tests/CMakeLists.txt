@@ -328,6 +328,8 @@ if(TARGET vlog_etcd AND TARGET vlog_zookeeper)
   vlog_compile(engine-contract TEST)
   vlog_script_test(engines integration/engines_test.py $<TARGET_FILE:engine-contract>)
   vlog_script_test(engine-programs integration/engine_programs_test.py ${CMAKE_BINARY_DIR})
+  vlog_program(host-program SOURCES integration/host_program.cc DEPS vlog_embedded vlog_engines vlog_member)
+  vlog_script_test(hosts integration/hosts_test.py ${CMAKE_BINARY_DIR} Python Cpp)
   set_tests_properties(engines engine-programs PROPERTIES PROCESSORS 4)  # starved servers hold elections
 else()
   vlog_not_built(engines "libgrpc++-dev or libzookeeper-mt-dev")

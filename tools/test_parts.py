@@ -51,9 +51,9 @@ CI = [
          tests="kv-programs kv-demo redis-suite redis-suite-swapped", waits=True),
     Part("archive", "archives in folders, on MinIO and on rclone; Delta tools (needs micromamba)", setup="openssl",
          targets=f"{NODES} vlog-kv vlog_c", programs="archive", tests="archive restores", waits=True),
-    Part("engines", "logs on etcd and ZooKeeper", setup="engines kv openssl",
-         targets=f"{NODES} vlog-kv vlog_c engine-contract", programs="engine",
-         tests="engines engine-programs docs-engines", waits=True),
+    Part("engines", "logs on etcd and ZooKeeper, and the library as a guest in other programs", setup="engines kv openssl",
+         targets=f"{NODES} vlog-kv vlog_c engine-contract host-program", programs="engine",
+         tests="engines engine-programs docs-engines hosts", waits=True),
     Part("browser", "the report and the console in Chromium", setup="browser",
          targets=f"{NODES} vlog-sim", tests="pages console-page", waits=True),
     Part("gateway", "'vlog serve' with curl, Node, Chromium, nginx and HAProxy", setup="browser gateway openssl yaml",
@@ -95,6 +95,11 @@ RELEASE = [
                  'exec build/bin/vlog-sim --first "$first" --seeds 1000000000 --seconds "$each"'),
     Part("last-release", "readers of 0.1.7 and of today during a rolling upgrade and a rollback", setup="git", targets=NODES,
          command="python3 tests/integration/last_release_test.py build"),
+    Part("hosts", "libvlog.so and the wheel beside the Python packages of conda-forge (needs micromamba)",
+         setup="engines openssl", targets=f"{NODES} vlog_c",
+         command="python3 tests/integration/hosts_test.py build CondaForge\n"
+                 "tools/release --no-image --out build/host-wheel\n"
+                 "VLOG_WHEEL=$(realpath build/host-wheel/*.whl) python3 tests/integration/hosts_test.py build Python CondaForge"),
     Part("toolchains", "the current clang and libraries of conda-forge (needs micromamba)",
          command="tools/toolchains"),
     *(Part(name, about, setup="bootstrap git", command="tools/other_systems " + name) for name, about in (

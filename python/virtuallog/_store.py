@@ -2,6 +2,7 @@
 
 import atexit
 import ctypes
+import functools
 import os
 import sys
 import threading
@@ -40,6 +41,8 @@ class Store(_Operations):
         session.own(self, "store_free", handle)
         session.store = self
         _open_stores.add(self)
+        if "multiprocessing.util" in sys.modules:
+            _watch_worker(os.getpid())
 
     def log_async(self, name: str, *, create: bool = True) -> Pending[Log]:
         """Without `create`, a missing log raises NotFound."""
@@ -249,3 +252,37 @@ def _close_all() -> None:
             pass  # the library has logged it
         except Error as error:
             _ffi.logger.error("closing a store at exit failed: %s", error)
+
+
+@functools.cache
+def _watch_worker(pid: int) -> None:
+    """A forked worker of multiprocessing skips the hooks of atexit, but runs its finalizers."""
+    from multiprocessing import util
+
+    def register(_: object) -> None:
+        util.Finalize(None, _end_worker, exitpriority=-100)  # after the application's own
+
+    register(None)
+    util.register_after_fork(_end_worker, register)  # A worker drops the finalizers from before its start.
+
+
+def _end_worker() -> None:
+    import multiprocessing
+
+    if multiprocessing.parent_process() is None or multiprocessing.get_start_method() == "spawn":
+        return  # atexit follows
+
+    def others() -> list[threading.Thread]:
+        return [thread for thread in threading.enumerate()
+                if not thread.daemon and thread not in (threading.main_thread(), threading.current_thread())]
+
+    def close_last() -> None:
+        while running := others():
+            running[0].join()
+        _close_all()
+
+    # The worker waits for its threads only after the finalizers, and they may still use a store.
+    if not others():
+        _close_all()
+    elif not any(thread.name == __name__ for thread in others()):
+        threading.Thread(target=close_last, name=__name__, daemon=False).start()

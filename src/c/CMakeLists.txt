@@ -15,7 +15,30 @@ if(TARGET vlog_archive)
   target_link_libraries(vlog_c PRIVATE vlog_archive)
   target_compile_definitions(vlog_c PRIVATE VLOG_WITH_ARCHIVE)
 endif()
-target_link_options(vlog_c PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/vlog.map)
+
+# The loader merges the singletons of all shared gRPC libraries in a process, whatever their versions.
+# A copy that is linked from gRPC's archives keeps its own. Protobuf, Abseil and RE2 stay shared.
+option(VIRTUALLOG_PRIVATE_GRPC "Link gRPC's static libraries into libvlog.so, if they exist" ON)
+find_package(PkgConfig QUIET)
+if(VIRTUALLOG_PRIVATE_GRPC AND TARGET vlog_etcd AND PKG_CONFIG_FOUND)
+  pkg_check_modules(vlog_own_grpc QUIET grpc++)
+  cmake_path(GET VIRTUALLOG_GRPC_LIBRARY PARENT_PATH folder)
+  if(vlog_own_grpc_FOUND AND EXISTS ${folder}/libgrpc++.a AND EXISTS ${folder}/libgrpc.a)
+    set(links "")
+    foreach(name ${vlog_own_grpc_STATIC_LIBRARIES})
+      if(name MATCHES "^(grpc|gpr|upb|utf8_range_lib|address_sorting)" AND EXISTS ${folder}/lib${name}.a)
+        list(APPEND links ${folder}/lib${name}.a)
+      else()
+        list(APPEND links -l${name})
+      endif()
+    endforeach()
+    target_link_libraries(vlog_c PRIVATE vlog_etcd ${links})
+    target_link_directories(vlog_c PRIVATE ${vlog_own_grpc_STATIC_LIBRARY_DIRS})
+  endif()
+endif()
+# Protobuf cannot register its messages twice, so the library stays in memory after dlclose().
+target_link_options(vlog_c PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/vlog.map
+                                   LINKER:--as-needed LINKER:-z,nodelete)
 set_target_properties(vlog_c PROPERTIES
   DEFINE_SYMBOL "" OUTPUT_NAME vlog VERSION ${PROJECT_VERSION} SOVERSION 0
   LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib

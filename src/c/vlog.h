@@ -23,8 +23,8 @@
  *
  * Threads. A vlog_log may be used by any threads at once; a vlog_reader by one at a time. Each open
  * log has threads of its own, which block signals and never run code of yours. After a fork() the
- * child leaves the logs of its parent alone: it neither uses nor closes them. It keeps their
- * directories locked until it calls exec() or exits, even if the parent has died.
+ * child leaves the logs of its parent alone: it neither uses nor closes them. It keeps none of
+ * their locks or ports.
  *
  * Time. Every call but vlog_version and vlog_reader_close may wait: for the disk, for nodes, for
  * other writers. vlog_options.timeout_ms bounds it.

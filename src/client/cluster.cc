@@ -205,7 +205,7 @@ void Cluster::ReadChainsAgain() {
 metastore::ClusterMetastore& Cluster::metastore() { return *metastore_; }
 
 const server::Members& Cluster::members() const {
-  static const server::Members kNone;
+  static const auto& kNone = *new server::Members();
   return nodes_ == nullptr ? kNone : nodes_->members();
 }
 

@@ -332,12 +332,12 @@ std::vector<ConfigRow<PeerConfig>> MakePeerRows() {
 }  // namespace
 
 const std::vector<ConfigRow<NodeConfig>>& NodeRows() {
-  static const std::vector<Row> rows = MakeNodeRows();
+  static const auto& rows = *new std::vector(MakeNodeRows());
   return rows;
 }
 
 const std::vector<ConfigRow<PeerConfig>>& PeerRows() {
-  static const std::vector<ConfigRow<PeerConfig>> rows = MakePeerRows();
+  static const auto& rows = *new std::vector(MakePeerRows());
   return rows;
 }
 

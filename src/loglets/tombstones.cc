@@ -40,7 +40,7 @@ Tombstones::Tombstones(storage::Journal& journal, std::string name)
     : journal_(journal), name_(std::move(name)), stream_(std::make_shared<storage::StreamId>(0)) {}
 
 const DeadSegments& Tombstones::dead() const {
-  static const DeadSegments none;
+  static const auto& none = *new DeadSegments();
   storage::Stream* stream = journal_.streams().Find(name_);
   if (stream == nullptr) return none;
   return static_cast<const TombstoneState&>(*stream->state).dead();

@@ -8,7 +8,7 @@ namespace vlog::loglets {
 namespace {
 
 const std::string& ZoneOf(const Zones& zones, NodeId node) {
-  static const std::string kNone;
+  static const auto& kNone = *new std::string();
   auto found = zones.find(node);
   return found == zones.end() ? kNone : found->second;
 }

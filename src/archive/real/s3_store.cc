@@ -16,6 +16,7 @@
 #include "base/user_text.h"
 #include "config/flat_file.h"
 #include "env/real/callback_threads.h"
+#include "env/real/openssl_exit.h"
 #include "env/real/text_file.h"
 
 namespace vlog::archive {

@@ -8,6 +8,7 @@
 #include "config/values.h"
 #include "engine/etcd/etcd_engine.h"
 #include "engine/zookeeper/zookeeper_engine.h"
+#include "env/real/openssl_exit.h"
 #include "env/real/text_file.h"
 #include "env/real/tls/tls_files.h"
 
@@ -108,7 +109,11 @@ StatusOr<std::shared_ptr<Engine>> Connect([[maybe_unused]] env::Env& env, const 
     location->reload = [path](Location* renewed) { return Configure(path, renewed).ok(); };
   }
 #ifdef VLOG_WITH_ETCD
-  if (location->kind == kEtcd) return NewEtcdEngine(env, *std::move(location));
+  if (location->kind == kEtcd) {
+    Status own = CheckGrpcIsOwn();
+    VLOG_RETURN_IF_ERROR(own);
+    return NewEtcdEngine(env, *std::move(location));
+  }
 #endif
 #ifdef VLOG_WITH_ZOOKEEPER
   if (location->kind == kZooKeeper) return NewZooKeeperEngine(env, *std::move(location));

@@ -1,9 +1,11 @@
 #include "engine/etcd/etcd_engine.h"
 
+#include <grpc/grpc.h>
 #include "absl/strings/match.h"
 #include "async/event.h"
 #include "engine/etcd/etcd.pb.h"
 #include "engine/etcd/grpc_client.h"
+#include "env/real/fork_guard.h"
 #include "env/real/quiet_thread.h"
 #include "env/retry.h"
 
@@ -329,11 +331,21 @@ class EtcdEngine final : public Engine {
   uint64_t unmeasured_bytes_ = 0;
 };
 
+bool GrpcIsInUse() { return grpc_is_initialized() != 0; }
+
 }  // namespace
 
 std::unique_ptr<Engine> NewEtcdEngine(env::Env& env, Location location) {
   env::BlockedSignals quiet;  // gRPC starts its threads here
   return std::make_unique<EtcdEngine>(env, std::move(location));
+}
+
+Status CheckGrpcIsOwn() {
+  if (!env::WasForkedWhile<GrpcIsInUse>()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "etcd cannot be used in this process, because it was forked while its parent was using gRPC; "
+      "open the store only after the fork, or start the worker as a new program (in Python, with "
+      "the start method 'spawn')");
 }
 
 void SilenceGrpc() {

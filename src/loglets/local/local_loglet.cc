@@ -26,7 +26,7 @@ LocalLoglet::LocalLoglet(env::Env& env, storage::Journal& journal, LogletId id, 
 }
 
 const LocalState& LocalLoglet::durable() const {
-  static const LocalState empty;
+  static const auto& empty = *new LocalState();
   storage::Stream* stream = journal_.streams().Find(stream_);
   return stream == nullptr ? empty : static_cast<const LocalState&>(*stream->state);
 }

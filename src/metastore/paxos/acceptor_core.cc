@@ -22,7 +22,7 @@ Bytes DeltaOf(const AcceptorChange& change) {
 }
 
 const AcceptorCore::Register& AcceptorCore::Find(const std::string& log) const {
-  static const Register kUnknown;
+  static const auto& kUnknown = *new Register();
   auto it = registers_.find(log);
   return it == registers_.end() ? kUnknown : it->second;
 }

@@ -89,7 +89,7 @@ Task<void> AcceptorServer::Close() {
 }
 
 const AcceptorCore& AcceptorServer::core() const {
-  static const AcceptorCore kNotFormatted;
+  static const auto& kNotFormatted = *new AcceptorCore();
   const AcceptorCore* found = FindAcceptor(journal_.streams());
   return found == nullptr ? kNotFormatted : *found;
 }

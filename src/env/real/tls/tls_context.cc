@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "env/real/openssl_exit.h"
 #include "env/real/tls/tls_folder.h"
 #include "env/real/tls/tls_session.h"
 
