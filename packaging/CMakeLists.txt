@@ -52,6 +52,12 @@ install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/vlog RENAME co
         COMPONENT system EXCLUDE_FROM_ALL)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/libvlog-dev RENAME copyright
         COMPONENT development EXCLUDE_FROM_ALL)
+if(VLOG_HAS_PRIVATE_GRPC)  # libvlog.so contains it.
+  install(FILES /usr/share/doc/libgrpc-dev/copyright DESTINATION share/doc/libvlog-dev RENAME grpc.copyright
+          COMPONENT development EXCLUDE_FROM_ALL OPTIONAL)
+  install(FILES /usr/share/doc/libgrpc-dev/copyright DESTINATION share/doc/python3-virtuallog RENAME grpc.copyright
+          COMPONENT python EXCLUDE_FROM_ALL OPTIONAL)
+endif()
 
 # What tools/release adds to the programs. A release has every optional feature.
 vlog_can_build(complete "the release files" NEEDS vlog_kv vlog_etcd vlog_zookeeper Uring::uring
@@ -65,9 +71,10 @@ if(complete)
   install(FILES ../README.md ../CHANGELOG.md ../LICENSE DESTINATION . ${bundle})
   install(DIRECTORY ../docs DESTINATION . ${bundle})
   install(FILES container/compose.yaml container/statefulset.yaml DESTINATION packaging/container ${bundle})
-  # One file of each library that has only headers, by which its license is found.
+  # One file of each library that is compiled in, by which its license is found.
   file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/compiled_in.txt CONTENT "${VLOG_BOOST}/boost/version.hpp
-${VIRTUALLOG_CLI11_INCLUDE_DIR}/CLI/CLI.hpp\n${VIRTUALLOG_TOMLPLUSPLUS_INCLUDE_DIR}/toml++/toml.h\n")
+${VIRTUALLOG_CLI11_INCLUDE_DIR}/CLI/CLI.hpp\n${VIRTUALLOG_TOMLPLUSPLUS_INCLUDE_DIR}/toml++/toml.h
+${VIRTUALLOG_GRPC_INCLUDE_DIR}/grpc/grpc.h\n")
 endif()
 
 set(CPACK_GENERATOR DEB)

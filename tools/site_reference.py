@@ -77,7 +77,8 @@ def with_class_comments(header: str) -> str:
 
     def comment(found: re.Match[str]) -> str:
         table = f"//\n// MANUAL:{TABLES[found['name']]}\n" if found["name"] in TABLES else ""
-        return f"{found['own']}{'//' * bool(found['own'])}\n".lstrip("\n") + f"{opening[0] if opening else ''}{table}{found['head']}"
+        own = "//\n" + found["own"] if found["own"] else ""
+        return f"{opening[0] if opening else ''}{own}{table}{found['head']}"
     return re.sub(r"^(?P<own>(?://.*\n)*)(?P<head>(?:template .*\n)?class (?P<name>\w+)(?: final)? *[{:])", comment,
                   header, flags=re.M)
 

@@ -264,25 +264,36 @@ def _watch_worker(pid: int) -> None:
 
     register(None)
     util.register_after_fork(_end_worker, register)  # A worker drops the finalizers from before its start.
+    if util.is_exiting() and _is_forked_worker():  # The finalizers may have run, but the worker waits for threads.
+        threading.Thread(target=_flush_after_other_threads, daemon=False).start()
+
+
+def _is_forked_worker() -> bool:
+    import multiprocessing
+
+    return multiprocessing.parent_process() is not None and multiprocessing.get_start_method() != "spawn"
 
 
 def _end_worker() -> None:
-    import multiprocessing
+    if _is_forked_worker():
+        # The worker would wait for its threads next, and they may still append.
+        getattr(threading, "_shutdown", lambda: None)()
+        _flush_all()
 
-    if multiprocessing.parent_process() is None or multiprocessing.get_start_method() == "spawn":
-        return  # atexit follows
 
-    def others() -> list[threading.Thread]:
-        return [thread for thread in threading.enumerate()
-                if not thread.daemon and thread not in (threading.main_thread(), threading.current_thread())]
+def _flush_after_other_threads() -> None:
+    own = (threading.main_thread(), threading.current_thread())
+    while others := [thread for thread in threading.enumerate() if not thread.daemon and thread not in own]:
+        others[0].join()
+    _flush_all()
 
-    def close_last() -> None:
-        while running := others():
-            running[0].join()
-        _close_all()
 
-    # The worker waits for its threads only after the finalizers, and they may still use a store.
-    if not others():
-        _close_all()
-    elif not any(thread.name == __name__ for thread in others()):
-        threading.Thread(target=close_last, name=__name__, daemon=False).start()
+def _flush_all() -> None:
+    """Unlike a close, this does not wait for the handlers and leases of daemon threads."""
+    for store in [store for store in _open_stores.copy() if store._session.pid == os.getpid()]:
+        try:
+            store._session.begin(nothing, "store_flush", store._handle, store._close_wait(None)).result()
+        except Closed:
+            pass
+        except Error as error:
+            _ffi.logger.error("a worker has ended with writes in flight: %s", error)

@@ -26,11 +26,11 @@ WORKER = """
     early = vl.connect(PLACE) if {early} else None
     def append(store):
         time.sleep({pause})
-        log = store.log("default")
+        log = (store or vl.connect(PLACE)).log("default")
         for _ in range(10):
             log.append_async(b"x" * 500_000)
     def work():
-        store = early or vl.connect(PLACE)
+        store = None if {pause} > 0.3 else early or vl.connect(PLACE)
         threading.Thread(target=append, args=(store,)).start() if {pause} else append(store)
     if __name__ == "__main__":
         context = multiprocessing.get_context("{method}")
@@ -44,7 +44,8 @@ WORKER = """
 ON_NODES = {
     **{f"a worker from {method}{note}": WORKER.format(method=method, pause=pause, early=early)
        for method in ("fork", "forkserver", "spawn")
-       for note, pause, early in (("", 0, False), (", with a thread", 0.3, False), (", opened at import", 0, True))
+       for note, pause, early in (("", 0, False), (", with a thread", 0.3, False), (", opened at import", 0, True),
+                                  (", opened after its return", 0.4, False))
        if not (early and method == "fork")},
     "dlclose and another dlopen": """
         import _ctypes, ctypes
@@ -66,6 +67,23 @@ ON_ETCD = {
                 sys.exit("the child was not refused")
             assert os.wait()[1] == 0
             log.append(b"x")
+    """,
+    "forks while a store is opening": """
+        import signal, time
+        for turn in range(10):
+            opening = vl.connect_async(PLACE)
+            time.sleep(turn / 5000)
+            if os.fork() == 0:
+                signal.alarm(60)
+                try:
+                    vl.connect(PLACE)
+                except vl.Error as error:
+                    assert "fork" in str(error)
+                sys.exit(0)
+            assert os.wait()[1] == 0
+            with opening.result() as store:
+                store.log("default").append(b"x")
+            del opening, store
     """,
     "forks before any store": """
         vl.open("local").close()
