@@ -24,9 +24,9 @@ set(VLOG_HAS_PRIVATE_GRPC FALSE CACHE INTERNAL "")
 if(VIRTUALLOG_PRIVATE_GRPC AND TARGET vlog_etcd AND PKG_CONFIG_FOUND AND VIRTUALLOG_GRPC_LIBRARY)
   pkg_check_modules(vlog_own_grpc QUIET grpc++)
   cmake_path(GET VIRTUALLOG_GRPC_LIBRARY PARENT_PATH folder)
-  file(REAL_PATH ${folder} folder)
-  file(REAL_PATH "/${vlog_own_grpc_LIBDIR}" described)  # pkg-config may have found another gRPC.
-  if(folder STREQUAL described AND EXISTS ${folder}/libgrpc++.a AND EXISTS ${folder}/libgrpc.a)
+  # pkg-config may have found another gRPC.
+  if(VIRTUALLOG_GRPC_LIBRARY IN_LIST vlog_own_grpc_LINK_LIBRARIES
+     AND EXISTS ${folder}/libgrpc++.a AND EXISTS ${folder}/libgrpc.a)
     set(VLOG_HAS_PRIVATE_GRPC TRUE CACHE INTERNAL "")
     set(links "")
     foreach(name ${vlog_own_grpc_STATIC_LIBRARIES})

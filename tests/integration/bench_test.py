@@ -121,7 +121,7 @@ class Bench(fixture.Cluster):
                     os.kill(int(child), signal.SIGKILL)
             out, _ = bench.communicate()
         self.assertEqual(bench.returncode, 1, out)
-        self.assertRegex(out, r"THE RUN FAILED: node 3 was killed by signal 9\n.*INFO")
+        self.assertRegex(out, r"THE RUN FAILED: node 3 was killed by signal 9\n(.*\n)*.*msg=ready node=3")
         self.assertEqual([event["node"] for event in self.run_file()["events"] if event["kind"] == "exit"], [3])
 
     def test_a_report_keeps_trimmed_segments_and_lists_unplanned_ones(self):

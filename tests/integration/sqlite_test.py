@@ -210,7 +210,7 @@ class Examples(embedding_rig.Rig):
                 super().version_enabled(before)
                 self.change(lambda: self.query("UPDATE accounts SET deposits = random()"))
 
-        class Alarmed(Bank):
+        class Alarmed(Bank, vl.TimedMachine):
             def wakes(self):
                 return 3600.0
 
@@ -221,7 +221,7 @@ class Examples(embedding_rig.Rig):
         for kind, error in ((Hasty, "must discard"), (Eager, "must discard"), (Forgetful, "rows of its commits"),
                             (Clinging, "without the deleted ones"), (Gambler, "upgrade to version 1"),
                             (Alarmed, "too late")):
-            with self.assertRaisesRegex(AssertionError, error):
+            with self.subTest(kind.__name__), self.assertRaisesRegex(AssertionError, error):
                 vl.check_machine(lambda kind=kind: kind(self.path(f"{next(numbers)}.db")), commands)
 
     def test_a_snapshot_can_list_files_in_shared_storage(self):
