@@ -46,8 +46,9 @@ vlog::StatusOr<std::unique_ptr<vlog::Store>> Open(const std::string& type, char*
 
 int main(int /*argc*/, char** argv) {
   auto store = Open(argv[1], argv + 2);
-  if (store.ok()) application.store = *std::move(store);
-  auto log = store.ok() ? application.store->OpenLog("default") : store.status();
+  if (!store.ok()) return std::puts(store.status().ToString().c_str());
+  application.store = *std::move(store);
+  auto log = application.store->OpenLog("default");
   if (!log.ok()) return std::puts(log.status().ToString().c_str());
   application.log = *std::move(log);
   return application.log->Append("first").ok() ? 0 : 3;
