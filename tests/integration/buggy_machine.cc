@@ -9,6 +9,7 @@
 #include <future>
 
 #include "absl/hash/hash.h"
+#include "registry/registry.h"
 #include "sim/runner/sim_main.h"
 #include "sim/runner/simulate.h"
 #include "sim/workloads/workload.h"
@@ -62,9 +63,30 @@ struct Spinner final : vlog::testing::Workload {
   }
 };
 
+struct Star final : vlog::loglets::Replicator {
+  void OnParcel(vlog::loglets::Group& group, size_t /*from*/,
+                const vlog::loglets::Parcel& parcel) override {
+    if (Has("protocol blocks")) ::pause();
+    for (size_t to = 1; group.self() == 0 && to < group.members().size(); ++to)
+      group.Send(to, parcel);
+  }
+  void OnStored(vlog::loglets::Group& group, const vlog::loglets::Parcel& /*parcel*/,
+                const vlog::loglets::Ack& ack) override {
+    group.Send(0, ack);
+    if (Has("protocol reads a clock"))
+      group.SetTimer(std::chrono::steady_clock::now().time_since_epoch() %
+                     std::chrono::milliseconds(5));
+  }
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (Has("protocol blocks") || Has("protocol reads a clock")) {
+    const vlog::Status added = vlog::registry::RegisterProtocol(
+        "star", vlog::loglets::Quorum::kMajority, [] { return std::make_unique<Star>(); });
+    return added.ok() ? vlog::testing::SimMain(argc, argv, {}) : 2;
+  }
   if (Has("spin")) {
     vlog::testing::LabKinds kinds;
     kinds.workloads["machine"] = [](auto context) {

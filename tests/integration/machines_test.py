@@ -12,10 +12,10 @@ PROGRAM = os.path.join(sys.argv.pop(1), "bin", "buggy-machine")
 
 
 class Machines(unittest.TestCase):
-    def simulate(self, bug, code=4):
+    def simulate(self, bug, code=4, lines="run machine", flags=("--seed", "1")):
         with tempfile.NamedTemporaryFile("w", suffix=".vlog") as scenario:
-            print("run machine\n500ms end", file=scenario, flush=True)
-            done = subprocess.run([PROGRAM, scenario.name, "--seed", "1"], env={**os.environ, "BUG": bug},
+            print(lines + "\n500ms end", file=scenario, flush=True)
+            done = subprocess.run([PROGRAM, scenario.name, *flags], env={**os.environ, "BUG": bug},
                                   capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done
@@ -39,6 +39,11 @@ class Machines(unittest.TestCase):
 
     def test_state_in_a_global_shrinks_too(self):
         self.assertRegex(self.simulate("global").stdout, "(?s)after 2 entries.*in a second machine")
+
+    def test_a_protocol_must_neither_block_nor_read_a_clock(self):
+        for bug, seeds, why in (("protocol blocks", "1", "hangs"), ("protocol reads a clock", "10", "determinis")):
+            with self.subTest(bug):
+                self.assertIn(why, self.simulate(bug, lines="log star", flags=("--seeds", seeds, "--shrink", "0")).stdout)
 
     def test_a_process_that_never_sleeps_is_named(self):
         self.assertIn("simulated time has stopped: the client machine2 ", self.simulate("spin").stdout)
