@@ -336,6 +336,7 @@ class Mistakes(Cli):
         self.assertIn("moved away", text)
 
     def test_an_unknown_command_is_named_and_near_ones_are_listed(self):
+        self.assertIn("did you mean reconfigure?", self.vlog("swap", code=2)[1])
         said = self.vlog("reed", code=2)[1]
         self.assertIn("there is no command 'reed'; did you mean read?", said)
         said = self.vlog("reconf", code=2)[1]

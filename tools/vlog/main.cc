@@ -115,6 +115,7 @@ std::string UnknownCommand(const CLI::App& app, const CLI::ParseError& error) {
   std::erase_if(words, [](const std::string& word) { return word.empty() || word[0] == '-'; });
   if (words.empty()) return "no command was given; choose one of: " + absl::StrJoin(commands, ", ");
   std::vector<std::string> near = NearWords(words.front(), commands);
+  if (words.front() == "swap") near = {"reconfigure"};
   std::string hint = "; there are: " + absl::StrJoin(commands, ", ");
   if (!near.empty()) hint = "; did you mean " + absl::StrJoin(near, " or ") + "?";
   return "there is no command '" + words.front() + "'" + hint;
