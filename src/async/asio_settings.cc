@@ -16,6 +16,7 @@ template struct AsioSettingDiffers<asio_setting::Tracking::Name, asio_setting::T
 template struct AsioSettingDiffers<asio_setting::Buffers::Name, asio_setting::Buffers::kIs>;
 template struct AsioSettingDiffers<asio_setting::Executors::Name, asio_setting::Executors::kIs>;
 template struct AsioSettingDiffers<asio_setting::Recycling::Name, asio_setting::Recycling::kIs>;
+template struct AsioSettingDiffers<asio_setting::Services::Name, asio_setting::Services::kIs>;
 template struct AsioSettingDiffers<asio_setting::Cache::Name, asio_setting::Cache::kIs>;
 
 }  // namespace vlog

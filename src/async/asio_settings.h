@@ -82,6 +82,14 @@ using Recycling = AsioSettingDiffers<boost_asio_disable_small_block_recycling, 1
 using Recycling = AsioSettingDiffers<boost_asio_disable_small_block_recycling, 0>;
 #endif
 
+// -fno-rtti implies it, and stays allowed, because code that extends RocksDB needs that flag.
+struct boost_asio_no_typeid;
+#if defined(BOOST_ASIO_NO_TYPEID) && defined(__GXX_RTTI)
+using Services = AsioSettingDiffers<boost_asio_no_typeid, 1>;
+#else
+using Services = AsioSettingDiffers<boost_asio_no_typeid, 0>;
+#endif
+
 // Asio's default is 2.
 struct boost_asio_recycling_allocator_cache_size;
 #ifdef BOOST_ASIO_RECYCLING_ALLOCATOR_CACHE_SIZE
@@ -101,6 +109,7 @@ using Cache = AsioSettingDiffers<boost_asio_recycling_allocator_cache_size, 2>;
     Buffers::BuildVirtualLogWithTheSameSettingOrUseLibvlogSo() &&
     Executors::BuildVirtualLogWithTheSameSettingOrUseLibvlogSo() &&
     Recycling::BuildVirtualLogWithTheSameSettingOrUseLibvlogSo() &&
+    Services::BuildVirtualLogWithTheSameSettingOrUseLibvlogSo() &&
     Cache::BuildVirtualLogWithTheSameSettingOrUseLibvlogSo();
 
 }  // namespace asio_setting
