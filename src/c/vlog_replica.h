@@ -101,7 +101,7 @@ typedef struct vlog_replica_options {
 
 /* As vlog::testing::CheckMachine(), on the calling thread. `create` gets machine->context and
  * returns the context of a new, empty machine; only the first and the latest are in use.
- * VLOG_INTERNAL: the machine is not deterministic. */
+ * VLOG_INTERNAL: the machine has broken the duty that the error names. */
 int vlog_check_machine(const vlog_machine* machine, void* (*create)(void* context),
                        const void* commands, const size_t* sizes, size_t count, uint64_t seed,
                        vlog_error* error);

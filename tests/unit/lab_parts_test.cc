@@ -45,6 +45,8 @@ TEST_CASE("Agenda: each event is due as its line says") {
   CHECK((count(3) > 900 && count(3) < 1100));
   CHECK(std::ranges::is_sorted(due, {}, &scenario::DueEvent::at));
   CHECK(due.back().at < scenario.end);
+  CHECK(std::ranges::count(due, scenario::DueEvent{seconds(2), 0, 0}) == 1);
+  CHECK(std::ranges::count(due, scenario::DueEvent{milliseconds(2100), 1, 2}) == 1);
 }
 
 TEST_CASE("Agenda: neither a variable in a line nor the order of the types changes a draw") {

@@ -360,10 +360,8 @@ Status CheckGrpcIsOwn() {
   if (!env::WasForkedWhile<GrpcIsInUse, GrpcHasUsers>()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "etcd cannot be used in this process, because it was forked while its parent had a store on "
-      "etcd, "
-      "which counts until it and its handles are freed; open the store only after the fork, or "
-      "start "
-      "the worker as a new program (in Python, with the start method 'spawn')");
+      "etcd, which counts until it and its handles are freed; open the store only after the fork, "
+      "or start the worker as a new program (in Python, with the start method 'spawn')");
 }
 
 void SilenceGrpc() {
