@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable
+from statistics import median
 from typing import Any
 
 CONSENSUS = ["sequencer", "raft", "paxos"]
@@ -12,9 +13,13 @@ GROUPS = [*("cluster-" + name for name in "writers floor tls scrub members swaps
           *EMBEDDED, *"python flows kv gateway engines".split()]
 REPLACEMENTS = [(kind, gb, logs) for kind, gb in (("sequencer", 5), ("sequencer", 0.5), ("raft", 0.5), ("paxos", 0.5))
                 for logs in (1, 1000)]
+# The machine's speed drifts, so the three series of this comparison run at the start, in the middle and at the end.
+MACHINES = "bench/machines --rounds 5 --seconds 2"
+SERIES = {"machines": ["machines", "machines-2", "machines-3"]}
 COMMANDS = {
+    "machines": MACHINES,
     **{group: f"bench/run --quick --only {group}" for group in GROUPS},
-    "machines": "bench/machines --rounds 5 --seconds 2",
+    "machines-2": MACHINES,
     "machines-idle": "bench/machines --idle 1000 --seconds 5",
     **{f"archive-{part}": f"bench/archive --quick --only {part}" for part in ("bulk", "latency")},
     **{f"overload-{part}": f"bench/overload --quick --only {part} --kind sequencer --kind raft --kind paxos"
@@ -24,6 +29,7 @@ COMMANDS = {
     "scale-nine": "bench/scale --nodes 9 --logs 1000 --idle 0",
     **{f"replace-{kind}-{gb}-{logs}": f"bench/replace --kind {kind} --gb {gb} --logs {logs}" for kind, gb, logs in REPLACEMENTS},
     **{f"database-{gb}": f"bench/database --gb {gb}" for gb in (0.2, 2)},
+    "machines-3": MACHINES,
 }
 # A change of these files outdates only the measurements that list them. The embedded groups are one program.
 OWN_FILES = {name: {command.split()[0], f"bench/{name}", f"bench/scenarios/{name}.vlog",
@@ -31,6 +37,7 @@ OWN_FILES = {name: {command.split()[0], f"bench/{name}", f"bench/scenarios/{name
 
 # A cell names a figure as <MEASUREMENT:FIGURE:FIELD>. The field is "value", "reference" or "ratio".
 # The field "higher" or "lower" says which ratio is better, and gives the standing. The field "excess" is the value less the reference.
+# A measurement with several series gives the range of their ratios, and the median for all other fields.
 CELL = re.compile(r"<([^:<>]+):([^:<>]+):(\w+)>")
 ONE, MANY, LARGE = "100 B, 1 outstanding", "100 B, 1024 outstanding", "1 KiB, 1024 outstanding"
 LOG_EACH = "cluster-writers:cluster, 64 writers with a log each, 64 outstanding, 100 B"
@@ -239,12 +246,14 @@ def standing(ratio: float, better: str) -> str:
 def tables(figure: Callable[[str, str], Any]) -> dict[str, str]:
     """In Markdown. `figure` finds one by its measurement and name."""
     def cell(match: re.Match[str]) -> str:
-        found = figure(match[1], match[2])
+        series = [figure(name, match[2]) for name in SERIES.get(match[1], [match[1]])]
         if match[3] in ("higher", "lower"):
-            return standing(found["ratio"], match[3])
-        if match[3] == "excess":
-            return show(found["value"] - found["reference"], found["unit"])
-        return show(found[match[3]], "" if match[3] == "ratio" else found["unit"])
+            return standing(median(each["ratio"] for each in series), match[3])
+        if match[3] == "ratio":
+            lowest, highest = (show(end(each["ratio"] for each in series), "") for end in (min, max))
+            return lowest if lowest == highest else f"{lowest} to {highest}"
+        values = [each["value"] - each["reference"] if match[3] == "excess" else each[match[3]] for each in series]
+        return show(median(values), series[0]["unit"])
 
     return {name: "\n".join([f"| {head} |", "|---" * len(head.split("|")) + "|", *(f"| {CELL.sub(cell, row)} |" for row in rows)])
             for name, (head, *rows) in TABLES.items()}

@@ -121,6 +121,14 @@ class Benchmarks(fixture.Cluster):
             self.assertRegex(table, rf"throughput with 64 threads \| [^|]* \| {rate} \|")
             self.assertRegex(table, rf"one command at a time \| [^|]* \| {latency} \|")
 
+    def test_a_comparison_with_libraft_gives_the_range_of_its_series(self):
+        ratios = {"machines": 2.9, "machines-2": 1.1, "machines-3": 1.2}
+        tables = page_tables.tables(lambda name, _: {"unit": "s", "value": 10 * ratios.get(name, 1), "reference": 10,
+                                                     "ratio": ratios.get(name, 1)})
+        self.assertIn("4 KiB commands | 1.1 to 2.9 times libraft's | Level |", tables["headlines"])
+        self.assertIn("a client each | 1.0 times etcd's |", tables["headlines"])
+        self.assertIn("| 12 s | 10 s | 1.1 to 2.9 |", tables["libraft"])
+
     def test_a_scenario_group_records_the_stall_of_each_type(self):
         self.run_program("env", "BENCH_FIGURES=figures", str(ROOT / "bench/scenario"), "--only", "cluster-kill", "--rounds", "1",
                          "--bin", str(pathlib.Path(fixture.VLOG).parent), "--dir", self.path(""))
