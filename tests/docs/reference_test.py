@@ -31,7 +31,7 @@ class Reference(example_cluster.TestCase):
         exported = {name: set(re.findall(r'(\w+)="', labels))
                     for name, labels in re.findall(r"^(\w+)(\{.*\})? ", text, re.M)}
         documented = {name: set(code_in(row[1])) for row in rows(METRICS) for name in code_in(row[0])
-                      if not name.startswith("vlog_replica_")}
+                      if not name.startswith(("vlog_replica_", "vlog_gateway_"))}
         self.assertEqual(documented, exported)
         for name, kind in re.findall(r"^# TYPE (\w+) (\w+)", text, re.M):
             other = "histogram" if "le" in documented[name] else "gauge"

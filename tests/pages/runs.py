@@ -1,4 +1,4 @@
-"""Made-up runs in the format of `vlog bench --json` (docs/experiment/report.md)."""
+"""Made-up runs in the format of `vlog bench --json` (docs/reference/results.md)."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-// A run as `vlog report` passes it on (docs/experiment/report.md): what must be there is there, and of the type
+// A run as `vlog report` passes it on (docs/reference/results.md): what must be there is there, and of the type
 // that stands here.
 
 /** @typedef {{ plan: number, prepare: number, seal: number, write_chain: number, first_append: number }} Parts */

@@ -16,7 +16,7 @@ namespace json = boost::json;
 constexpr char kFormat[] = "vlog-bench/1";
 constexpr char kFamily[] = "vlog-bench/";
 
-// What the page reads (docs/experiment/report.md); null takes anything.
+// What the page reads (docs/reference/results.md); null takes anything.
 constexpr char kShape[] = R"({
   "title?": "", "command?": null, "version?": null, "machine?": null, "scenario?": "",
   "setup?": {"*": null},

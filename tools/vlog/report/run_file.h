@@ -1,4 +1,4 @@
-// The result of a run as a file holds it, checked: vlog-bench/1 (docs/experiment/report.md), or
+// The result of a run as a file holds it, checked: vlog-bench/1 (docs/reference/results.md), or
 // what `vlog demo --keep` leaves. Pure.
 #ifndef VLOG_TOOLS_VLOG_REPORT_RUN_FILE_H_
 #define VLOG_TOOLS_VLOG_REPORT_RUN_FILE_H_
