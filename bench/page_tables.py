@@ -76,11 +76,11 @@ TABLES = {
             ("The same with 4 KiB commands", "machines:large rate", "libraft", "higher"),
             ("Its throughput with 64 threads", "machines:threads rate", "libraft", "higher"),
             ("Its latency for one command at a time", "machines:single p50", "libraft", "lower"),
-            ("Its CPU time at 20 commands a second", "machines:quiet CPU", "libraft", "lower"))),
-        *(f"{label} | " + ", ".join(f"<cluster-{group}:{kind}:value>" for kind in CONSENSUS) + " | Not compared"
-          for label, group in (
-            ("Write stall during a planned swap", "pairs"), ("Failover from a killed leader", "kill"),
-            ("Failover from an unresponsive leader", "pause")))],
+            ("Its CPU time at 20 commands a second", "machines:quiet CPU", "libraft", "lower")))],
+    "headline-stalls": [
+        "Median write stall | " + by_type("`KIND`"),
+        *(f"{label} | " + by_type(f"<cluster-{group}:KIND:value>") for label, group in (
+            ("Planned swap", "pairs"), ("Failover from a killed leader", "kill"), ("Failover from an unresponsive leader", "pause")))],
     "etcd": [
         "Load | Appends | etcd | Ratio | Median latency | etcd",
         *(beside_etcd(label, f"cluster-{load}, append rate", f"cluster-{load}, append p50") for label, load in (
