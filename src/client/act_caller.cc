@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "metastore/interrupted.h"
 
 namespace vlog::client {
@@ -37,6 +38,13 @@ Status InDoubt(const Status& lost) {
   if (absl::IsUnknown(lost) && !env::DisconnectOf(lost)) return lost;  // the node has explained it
   return absl::UnknownError("the request may still take effect, because its answer was lost: " +
                             Message(lost));
+}
+
+// A request that changes nothing has no outcome to doubt.
+Status AsUnavailable(const Status& lost) {
+  Status status = absl::UnavailableError(absl::StripPrefix(lost.message(), "outcome unknown: "));
+  lost.ForEachPayload([&](auto url, const auto& payload) { status.SetPayload(url, payload); });
+  return status;
 }
 
 }  // namespace
@@ -135,6 +143,8 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
     const bool broken = absl::IsUnknown(reply.status()) &&
                         (ended == env::Disconnect::kReset || ended == env::Disconnect::kClosed);
     if ((connecting && slow) || (broken && i < first_turns)) order.push_back(node);
+    if (repeat == server::Repeat::kAlways && absl::IsUnknown(reply.status()))
+      reply = AsUnavailable(reply.status());
     // What may have been done once is not said to be undone because the next node is away.
     bool lost = absl::IsUnknown(failed) && absl::IsUnavailable(reply.status());
     // Nor does a node that is away hide the reason that another one gave.

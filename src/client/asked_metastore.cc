@@ -122,8 +122,6 @@ Task<Status> AskedMetastore::ChangeMembers(metastore::MemberChange change) {
     call.request.condition = Condition();
     if (attempt < kConditionalAttempts) {
       const StatusOr<metastore::Anchor> catalog = co_await ReadAcceptors(metastore::kDirectoryLog);
-      if (absl::IsUnknown(catalog.status()))
-        co_return absl::UnavailableError(Message(catalog.status()));
       VLOG_CO_RETURN_IF_ERROR(catalog);
       call.request.condition.version = catalog->version.value();
     }

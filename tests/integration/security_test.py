@@ -195,6 +195,15 @@ class Security(fixture.Cluster):
         answer = plain.getresponse()
         self.assertEqual((answer.status, answer.read()), (400, b"this endpoint requires HTTPS\n"))
 
+    def test_a_read_without_a_majority_has_no_unknown_outcome(self) -> None:
+        nodes = self.start(3, tls=True)
+        self.append()
+        for node in nodes[1:]:
+            node.process.send_signal(signal.SIGSTOP)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            for said in pool.map(lambda command: self.vlog(command, code=1), ("logs", "consumers")):
+                self.assertNotIn("outcome unknown", said)
+
     def test_rules_say_who_may_do_what(self) -> None:
         self.start(1, tls=True)
         self.append()
