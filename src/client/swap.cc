@@ -14,6 +14,8 @@ namespace {
 // The placement in full, so that what is carried out is what was judged.
 loglets::Placement PlacementOf(const loglets::Needs& needs, loglets::Placement wish) {
   loglets::Placement placement = std::move(wish);
+  // An in-sync set that is at its minimum would get a lower one if its members were named.
+  if (needs.min_in_sync == needs.some_of.size() && needs.min_in_sync > 1) return placement;
   placement.nodes = NodesWithCopies(needs);
   placement.write_quorum = static_cast<uint32_t>(needs.acknowledging());
   // A leader among the nodes stays without being named, which would make it the operator's choice.

@@ -174,6 +174,18 @@ class Operations(fixture.Cluster):
             [fixture.VLOG, "--dir", self.folder, "reconfigure", "--dry-run"], capture_output=True,
             text=True, env=environment()).stderr)
 
+    def test_a_swap_to_isr_with_a_dead_node_keeps_the_minimum_of_its_dry_run(self):
+        self.start(3)
+        self.vlog("create", "a", "--kind", "raft")
+        self.append("a")
+        self.node(3).stop(signal.SIGKILL)
+        self.append("a")
+        swap = ("--log", "a", "reconfigure", "--to", "isr")
+        self.assertRegex(self.vlog(*swap, "--dry-run"), r"to +isr: .*at least 2 in sync")
+        self.vlog(*swap)
+        self.assertRegex(self.vlog(*swap, "--dry-run"), r"from +isr: .*at least 2 in sync")
+        self.check_all("a")
+
     def test_a_log_keeps_the_copies_that_it_was_asked_for_until_an_operator_changes_it(self):
         self.start(3)
         self.vlog("create", "two", "--replication", "2/2")
