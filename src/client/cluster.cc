@@ -70,6 +70,10 @@ Task<StatusOr<std::unique_ptr<Cluster>>> Cluster::Connect(boost::asio::any_io_ex
 
 StatusOr<ClusterOptions> ClusterOptions::Of(const std::string& seeds) {
   ClusterOptions options;
+  if (seeds.starts_with("http://") || seeds.starts_with("https://")) {
+    return absl::InvalidArgumentError(
+        "a cluster has no HTTP address; write HOST:PORT for nodes, or etcd://HOST:PORT/PREFIX");
+  }
   if (engine::IsUrl(seeds)) {
     options.engine_url = seeds;
     return options;

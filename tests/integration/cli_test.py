@@ -345,6 +345,17 @@ class Mistakes(Cli):
         self.assertIn("there is no command 'bogus'; there are: append, read,", said)
         self.assertIn("no command was given; choose one of: append, read,", self.vlog(code=2)[1])
 
+    def test_a_guessed_flag_or_argument_gets_the_right_one(self):
+        for words, hint in ((["create", "a", "--to", "raft"], "did you mean --kind?"),
+                            (["reconfigure", "--kind", "raft"], "did you mean --to?"),
+                            (["reconfigure", "--leader", "2"], "did you mean --sequencer?"),
+                            (["reconfigure", "raft"], "name a loglet type with --to"),
+                            (["read", "orders"], "name a log with --log"),
+                            (["status"], "needs --cluster instead of a directory")):
+            self.assertIn(hint, self.vlog(*words, code=2)[1])
+        self.assertIn("write HOST:PORT", self.run_vlog("--cluster", "http://127.0.0.1:1", "status", code=2)[1])
+        self.assertEqual(self.run_vlog("help", "append")[0], self.run_vlog("append", "--help")[0])
+
     def test_a_missing_log_exits_1_and_nothing_is_made(self):
         for command in (["read"], ["tail"], ["trim", "1"], ["chain"], ["reconfigure"],
                         ["seal", "--reason", "x"], ["verify"], ["logs"]):

@@ -19,6 +19,9 @@
 namespace vlog::cli {
 namespace {
 
+constexpr std::pair<std::string_view, std::string_view> kFlagSynonyms[] = {
+    {"--to", "--kind"}, {"--kind", "--to"}, {"--leader", "--sequencer"}};
+
 std::string Variable(const char* name) {
   const char* value = std::getenv(name);
   return value == nullptr ? "" : value;
@@ -97,6 +100,9 @@ std::string UnknownFlag(const CLI::App& app) {
       for (const std::string& flag : FlagsOf(*parsed)) flags.push_back(flag);
     }
     std::vector<std::string> near = NearWords(name, flags);
+    for (const auto& [typed, meant] : kFlagSynonyms) {
+      if (name == typed && std::ranges::count(flags, meant) > 0) near = {std::string(meant)};
+    }
     std::string hint = "; '" + command + " --help' lists them";
     if (!near.empty()) hint = "; did you mean " + absl::StrJoin(near, " or ") + "?";
     return "there is no flag '" + name + "' of '" + command + "'" + hint;
@@ -119,6 +125,18 @@ std::string UnknownCommand(const CLI::App& app, const CLI::ParseError& error) {
   std::string hint = "; there are: " + absl::StrJoin(commands, ", ");
   if (!near.empty()) hint = "; did you mean " + absl::StrJoin(near, " or ") + "?";
   return "there is no command '" + words.front() + "'" + hint;
+}
+
+// A word that no flag precedes was probably meant as a log or as a loglet type.
+std::string WithHint(const CLI::App& app, const CLI::ParseError& error) {
+  std::string text = error.what();
+  if (error.get_exit_code() != static_cast<int>(CLI::ExitCodes::ExtrasError)) return text;
+  if (app.got_subcommand("reconfigure"))
+    return text + "; name a loglet type with --to, and a log with --log";
+  for (const char* command : {"read", "tail", "chain", "seal"}) {
+    if (app.got_subcommand(command)) return text + "; name a log with --log";
+  }
+  return text;
 }
 
 // Records and the values of workflows have their own limits.
@@ -146,6 +164,10 @@ int Main(int argc, char** argv) {
     words.erase(words.begin());
     return PrintLines(Complete(app, words));
   }
+  if (!words.empty() && words.front() == "help") {
+    words.erase(words.begin());
+    words.emplace_back("--help");
+  }
   line.arguments().words = words;
   std::replace(words.begin(), words.end(), std::string(kTerminator),
                std::string(kTerminatorStandIn));
@@ -160,7 +182,7 @@ int Main(int argc, char** argv) {
     if (Status fits = CheckArgumentLengths(argc, argv); !fits.ok()) return Fail(fits);
     std::string unknown = UnknownFlag(app);
     if (unknown.empty()) unknown = UnknownCommand(app, error);
-    return Fail(absl::InvalidArgumentError(unknown.empty() ? error.what() : unknown));
+    return Fail(absl::InvalidArgumentError(unknown.empty() ? WithHint(app, error) : unknown));
   }
   if (Status fits = CheckValueLengths(app); !fits.ok()) return Fail(fits);
   line.arguments().log_named = app.count("--log") > 0;

@@ -47,6 +47,8 @@ Task<void> Shell::RunAndClose(Task<int> command) {
 
 Task<StatusOr<client::Cluster*>> Shell::OpenCluster() {
   if (!on_cluster()) {
+    if (!arguments_.directory.empty())
+      co_return absl::InvalidArgumentError("this command needs --cluster instead of a directory");
     co_return absl::InvalidArgumentError("no cluster was given; add --cluster HOST:PORT,...");
   }
   if (cluster_ != nullptr && !cluster_closed_) co_return cluster_.get();
