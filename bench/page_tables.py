@@ -36,7 +36,7 @@ OWN_FILES = {name: {command.split()[0], f"bench/{name}", f"bench/scenarios/{name
                     *(f"bench/{group}.cc" for group in EMBEDDED if name in EMBEDDED)} for name, command in COMMANDS.items()}
 
 # A cell names a figure as <MEASUREMENT:FIGURE:FIELD>. The field is "value", "reference" or "ratio".
-# The field "higher" or "lower" says which ratio is better, and gives the standing. The field "excess" is the value less the reference.
+# The field "higher" or "lower" says which ratio is better, and gives the standing.
 # A measurement with several series gives the range of their ratios, and the median for all other fields.
 CELL = re.compile(r"<([^:<>]+):([^:<>]+):(\w+)>")
 ONE, MANY, LARGE = "100 B, 1 outstanding", "100 B, 1024 outstanding", "1 KiB, 1024 outstanding"
@@ -63,20 +63,18 @@ def by_type(cell: str) -> str:
 AGAINST = "Measurement | Result | Reference | Ratio"
 TABLES = {
     "headlines": [
-        "Measurement | Result | Standing",
-        *(f"{label} | <{figure}:ratio> times {other}'s" + f", or <{figure}:excess> more" * (figure == "machines:single p50")
-          + f" | <{figure}:{better}>" for label, figure, other, better in (
-            ("Throughput of one writer with 1,024 appends in flight", f"cluster-speed:{MANY}, append rate", "etcd", "higher"),
-            ("Throughput of 64 writers that share a client, with one append in flight each",
-             "cluster-writers:default, append rate", "etcd", "higher"),
-            ("The same with a client each", "cluster-writers:own, append rate", "etcd", "higher"),
+        "Measurement | VirtualLog | Relative | Standing",
+        *(f"{label} | <{figure}:value> | <{figure}:ratio> times {other}'s | <{figure}:{better}>" for label, figure, other, better in (
+            ("Appends of one writer, 1,024 in flight", f"cluster-speed:{MANY}, append rate", "etcd", "higher"),
+            ("Appends of 64 writers that share a client, one in flight each", "cluster-writers:default, append rate", "etcd", "higher"),
+            ("Appends of 64 writers with a client each", "cluster-writers:own, append rate", "etcd", "higher"),
             ("Delivery latency of 64 readers, at 200 records a second", "cluster-readers:delivery p50", "etcd", "lower"),
             ("Delivery latency of 1,000 readers, at one record a second", "cluster-audience:delivery p50", "etcd", "lower"),
-            ("Throughput of a state machine with 1,024 commands in flight", "machines:pipelined rate", "libraft", "higher"),
-            ("The same with 4 KiB commands", "machines:large rate", "libraft", "higher"),
-            ("Its throughput with 64 threads", "machines:threads rate", "libraft", "higher"),
-            ("Its latency for one command at a time", "machines:single p50", "libraft", "lower"),
-            ("Its CPU time at 20 commands a second", "machines:quiet CPU", "libraft", "lower")))],
+            ("Commands of a state machine, 1,024 in flight", "machines:pipelined rate", "libraft", "higher"),
+            ("Commands of 4 KiB, 1,024 in flight", "machines:large rate", "libraft", "higher"),
+            ("Commands of 64 threads", "machines:threads rate", "libraft", "higher"),
+            ("Latency of one command at a time", "machines:single p50", "libraft", "lower"),
+            ("CPU time per command, at 20 commands a second", "machines:quiet CPU", "libraft", "lower")))],
     "headline-stalls": [
         "Median write stall | " + by_type("`KIND`"),
         *(f"{label} | " + by_type(f"<cluster-{group}:KIND:value>") for label, group in (
@@ -252,8 +250,7 @@ def tables(figure: Callable[[str, str], Any]) -> dict[str, str]:
         if match[3] == "ratio":
             lowest, highest = (show(end(each["ratio"] for each in series), "") for end in (min, max))
             return lowest if lowest == highest else f"{lowest} to {highest}"
-        values = [each["value"] - each["reference"] if match[3] == "excess" else each[match[3]] for each in series]
-        return show(median(values), series[0]["unit"])
+        return show(median(each[match[3]] for each in series), series[0]["unit"])
 
     return {name: "\n".join([f"| {head} |", "|---" * len(head.split("|")) + "|", *(f"| {CELL.sub(cell, row)} |" for row in rows)])
             for name, (head, *rows) in TABLES.items()}

@@ -118,15 +118,15 @@ class Benchmarks(fixture.Cluster):
         for ratio, rate, latency in ((2, "Ahead", "Behind"), (1.2, "Level", "Level"), (0.5, "Behind", "Ahead")):
             figure = {"unit": "s", "value": 1, "reference": 1, "ratio": ratio}
             table = page_tables.tables(lambda *_, figure=figure: figure)["headlines"]
-            self.assertRegex(table, rf"throughput with 64 threads \| [^|]* \| {rate} \|")
-            self.assertRegex(table, rf"one command at a time \| [^|]* \| {latency} \|")
+            self.assertRegex(table, rf"Commands of 64 threads \|[^|]*\|[^|]*\| {rate} \|")
+            self.assertRegex(table, rf"one command at a time \|[^|]*\|[^|]*\| {latency} \|")
 
     def test_a_comparison_with_libraft_gives_the_range_of_its_series(self):
         ratios = {"machines": 2.9, "machines-2": 1.1, "machines-3": 1.2}
         tables = page_tables.tables(lambda name, _: {"unit": "s", "value": 10 * ratios.get(name, 1), "reference": 10,
                                                      "ratio": ratios.get(name, 1)})
-        self.assertIn("4 KiB commands | 1.1 to 2.9 times libraft's | Level |", tables["headlines"])
-        self.assertIn("a client each | 1.0 times etcd's |", tables["headlines"])
+        self.assertIn("4 KiB, 1,024 in flight | 12 s | 1.1 to 2.9 times libraft's | Level |", tables["headlines"])
+        self.assertIn("a client each | 10 s | 1.0 times etcd's |", tables["headlines"])
         self.assertIn("| 12 s | 10 s | 1.1 to 2.9 |", tables["libraft"])
 
     def test_a_scenario_group_records_the_stall_of_each_type(self):
