@@ -68,6 +68,21 @@ ON_ETCD = {
             assert os.wait()[1] == 0
             log.append(b"x")
     """,
+    "forks after the parent has freed its store": """
+        import gc
+        with vl.connect(PLACE) as store:
+            store.log("default").append_all([b"x"] * 5)
+        del store
+        gc.collect()
+        if os.fork() == 0:
+            try:
+                vl.connect(PLACE)
+            except vl.Error as error:
+                sys.exit(0 if "open the store only after the fork" in str(error) else str(error))
+            sys.exit("the child was not refused")
+        assert os.wait()[1] == 0
+        vl.connect(PLACE).log("default").append_all([b"x"] * 5)
+    """,
     "forks while a store is opening": """
         import signal, time
         for turn in range(10):

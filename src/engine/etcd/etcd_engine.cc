@@ -1,13 +1,13 @@
 #include "engine/etcd/etcd_engine.h"
 
 #include <grpc/grpc.h>
+#include <unistd.h>
 
 #include <atomic>
 #include "absl/strings/match.h"
 #include "async/event.h"
 #include "engine/etcd/etcd.pb.h"
 #include "engine/etcd/grpc_client.h"
-#include "env/real/fork_guard.h"
 #include "env/real/quiet_thread.h"
 #include "env/retry.h"
 
@@ -49,17 +49,6 @@ Status Denied(const Status& status) {
       "; check user and password in the engine configuration file, and that the user may read "
       "and write the prefix");
 }
-
-// Counts an engine from before its first call of gRPC until after its last one.
-class GrpcUser {
- public:
-  GrpcUser() { ++count; }
-  GrpcUser(const GrpcUser&) = delete;
-  GrpcUser& operator=(const GrpcUser&) = delete;
-  ~GrpcUser() { --count; }
-
-  static inline std::atomic<int> count = 0;
-};
 
 class EtcdEngine final : public Engine {
  public:
@@ -331,7 +320,6 @@ class EtcdEngine final : public Engine {
   env::Env& env_;
   async::Scheduler& scheduler_;
   const std::string prefix_;
-  const GrpcUser user_;
   etcd::GrpcClient client_;
   bool needs_login_;
   bool logging_in_ = false;
@@ -345,10 +333,6 @@ class EtcdEngine final : public Engine {
   uint64_t unmeasured_bytes_ = 0;
 };
 
-// gRPC shuts down some time after its last user.
-bool GrpcIsInUse() { return GrpcUser::count > 0 || grpc_is_initialized() != 0; }
-bool GrpcHasUsers() { return GrpcUser::count > 0; }
-
 }  // namespace
 
 std::unique_ptr<Engine> NewEtcdEngine(env::Env& env, Location location) {
@@ -357,11 +341,14 @@ std::unique_ptr<Engine> NewEtcdEngine(env::Env& env, Location location) {
 }
 
 Status CheckGrpcIsOwn() {
-  if (!env::WasForkedWhile<GrpcIsInUse, GrpcHasUsers>()) return absl::OkStatus();
+  static std::atomic<pid_t> owner = 0;
+  const pid_t self = ::getpid();
+  pid_t first = 0;
+  if (owner.compare_exchange_strong(first, self) || first == self) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "etcd cannot be used in this process, because it was forked while its parent had a store on "
-      "etcd, which counts until it and its handles are freed; open the store only after the fork, "
-      "or start the worker as a new program (in Python, with the start method 'spawn')");
+      "etcd cannot be used in this process, because it was forked after its parent had opened a "
+      "store on etcd; open the store only after the fork, or start the worker as a new program (in "
+      "Python, with the start method 'spawn')");
 }
 
 void SilenceGrpc() {

@@ -11,8 +11,8 @@ namespace vlog::engine {
 // It connects on first use. REQUIRES: the Env's workers have threads.
 std::unique_ptr<Engine> NewEtcdEngine(env::Env& env, Location location);
 
-// Call it before NewEtcdEngine(). kFailedPrecondition: this process was forked while gRPC was in
-// use. It would share gRPC's poller with its parent, and using that would crash the parent.
+// Call it before NewEtcdEngine(). kFailedPrecondition: this process was forked after such a call.
+// It would share gRPC's poller, which outlives every engine, and using that could crash the parent.
 Status CheckGrpcIsOwn();
 
 void SilenceGrpc();
