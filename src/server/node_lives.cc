@@ -1,6 +1,7 @@
 // How a node tells its disk from old copies of it, and helps others to do so (rpc/disk_life.h).
 #include <utility>
 
+#include "server/load_watch.h"
 #include "server/node.h"
 
 namespace vlog::server {
