@@ -6,14 +6,6 @@ struct vlog_queue {
   std::shared_ptr<vlog::env::CompletionQueue> tags = std::make_shared<vlog::env::CompletionQueue>();
 };
 
-struct vlog_op {
-  std::shared_ptr<vlog::blocking::StoreLoop> loop;  // null if it failed before it began
-  std::shared_ptr<vlog::c::OpState> state;
-  bool interrupts = false;
-  bool seen = false;
-  vlog_result result = {};
-};
-
 namespace vlog::c {
 namespace {
 

@@ -168,4 +168,12 @@ struct vlog_store {
   std::shared_ptr<vlog::blocking::StoreLoop> loop;
 };
 
+struct vlog_op {
+  std::shared_ptr<vlog::blocking::StoreLoop> loop;  // null if it failed before it began
+  std::shared_ptr<vlog::c::OpState> state;
+  bool interrupts = false;
+  bool seen = false;
+  vlog_result result = {};
+};
+
 #endif  // VLOG_C_OP_H_
