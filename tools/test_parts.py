@@ -79,6 +79,10 @@ CI = [
          preset="asan", targets="fuzz-seeded", programs="storage rpc", tests="fuzz"),
 ]
 
+_NO_UNITY = ["vlog_node", f"{NODES} vlog-sim vlog-kv",
+             " ".join("test_" + name for name in CORE.programs.split()),
+             " ".join("test_" + name for name in CI[1].programs.split()), "all"]
+
 RELEASE = [
     Part("whole-lint", "the linters and type checkers on unchanged files too", setup="git lint libraft",
          targets="protos",
@@ -88,6 +92,10 @@ RELEASE = [
     Part("site", "the site of the manual, with its links and its search in Chromium", setup="browser site", tests="site"),
     Part("other-builds", "the library compiles as a subproject, and the benchmarks compile", setup="git",
          targets="vlog-bench vlog-cluster-bench", tests="subproject"),
+    *(Part(f"no-unity-{k}", "a build with one object file per source; each shard continues the last",
+           setup="rocksdb" * (targets == "all"), preset="dev", targets=targets,
+           after=f"no-unity-{k - 1}" * (k > 1))
+      for k, targets in enumerate(_NO_UNITY, 1)),
     Part("explore", "the simulations from a random seed, for MINUTES (default: 30)", targets="vlog-sim",
          command='first=${FIRST_SEED:-$((1000000 + SRANDOM))}\n'
                  'each=$((1 + (${MINUTES:-30} * 60 - 1) / $(build/bin/vlog-sim --list | wc -l)))\n'
@@ -119,9 +127,6 @@ ASAN_PROTOCOLS = [
          programs="sequencer metastore virtuallog"),
 ]
 
-_NO_UNITY = ["vlog_node", f"{NODES} vlog-sim vlog-kv",
-             " ".join("test_" + name for name in CORE.programs.split()),
-             " ".join("test_" + name for name in CI[1].programs.split()), "all"]
 _BENCHMARKS = ["embedded kv python", "cluster", "flows engines gateway archive"]
 
 PARTS = [
@@ -157,10 +162,6 @@ PARTS = [
            command=f'count=$(((${{SEEDS:-1000}} + {SEED_SHARDS - 1}) / {SEED_SHARDS}))\n'
                    f'exec build/bin/vlog-sim --jobs 2 --first $((1 + {k - 1} * count)) --seeds "$count"')
       for k in range(1, SEED_SHARDS + 1)),
-    *(Part(f"no-unity-{k}", "a build with one object file per source; each shard continues the last",
-           setup="rocksdb" * (targets == "all"), preset="dev", targets=targets,
-           after=f"no-unity-{k - 1}" * (k > 1))
-      for k, targets in enumerate(_NO_UNITY, 1)),
     *(Part(f"mutations-{k}", "the tests detect each bug of tools/mutations.txt; runs no-unity-1 and -2 first",
            after="no-unity-2", command=f"tools/mutate --baseline 200 --shard {k}/{MUTATION_SHARDS}")
       for k in range(1, MUTATION_SHARDS + 1)),
