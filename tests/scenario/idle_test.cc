@@ -8,6 +8,7 @@
 #include "embedded/directory.h"
 #include "embedded/open_store.h"
 #include "env/real/temp_directory.h"
+#include "loglets/on_nodes/flow_limits.h"
 #include "scenario/operator_world.h"
 #include "smr/replica.h"
 
@@ -50,7 +51,7 @@ struct World : OperatorWorld {
   Duration WriteBacklog() {
     const Instant began = nodes.world.now();
     int open = 0;
-    while (writers.size() < 8) {
+    for (int writer = 0; writer < 8; ++writer) {
       writers.push_back(log->NewAppender());
       for (int i = 0; i < 128; ++i, ++open) {
         writers.back()->Append(std::string(65'000, 'x'),
@@ -244,17 +245,24 @@ TEST_CASE("Backlog: all types fill a distant link alike") {
   CHECK(time_of("paxos").count() < (sequencer * 5 / 4).count());
 }
 
-TEST_CASE("Backlog: a whole window gathers for each fsync of a slow disk") {
-  const std::string kind = GENERATE("sequencer", "raft", "paxos");
-  World world(kind, 1);
+// The sequencer is left out, because two group commits share the window to its own log server.
+TEST_CASE("Backlog: a whole window gathers for one fsync of a leader's slow disk") {
+  World world(GENERATE("raft", "paxos"), 1);
   world.nodes.Kill(1);
   world.nodes.SetSegmentBytes(uint64_t{128} << 20);
   world.nodes.Start(1);
   world.WriteBacklog();  // It fills the small first files.
   world.nodes.image(1).SetLatency(milliseconds(50), milliseconds(50));
-  const uint64_t before = world.nodes.node(1)->journal().stats().groups;
+  const storage::Journal& journal = world.nodes.node(1)->journal();
+  uint64_t written = journal.stats().bytes;
+  uint64_t largest_group = 0;
+  world.nodes.world.SetStepHook([&](env::LifeId) {
+    largest_group = std::max(largest_group, journal.stats().bytes - written);
+    written = journal.stats().bytes;
+  });
   world.WriteBacklog();
-  CHECK(world.nodes.node(1)->journal().stats().groups - before < 26);
+  world.nodes.world.SetStepHook(nullptr);
+  CHECK(largest_group >= loglets::on_nodes::kWindowBytes);
 }
 
 size_t CountThreads() {
