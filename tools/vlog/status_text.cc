@@ -7,6 +7,7 @@
 #include "client/log_health.h"
 #include "config/values.h"
 #include "consensus/quorum.h"
+#include "output.h"
 #include "table.h"
 
 namespace vlog::cli {

@@ -4,6 +4,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_replace.h"
 #include "base/json_text.h"
+#include "base/payload.h"
 #include "virtuallog/conflict.h"
 
 namespace vlog::cli::serve {
