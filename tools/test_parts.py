@@ -101,7 +101,7 @@ RELEASE = [
                  'each=$((1 + (${MINUTES:-30} * 60 - 1) / $(build/bin/vlog-sim --list | wc -l)))\n'
                  'echo "test: each simulation runs for $each s, from seed $first"\n'
                  'exec build/bin/vlog-sim --first "$first" --seeds 1000000000 --seconds "$each"'),
-    Part("last-release", "readers of 0.1.7 and of today during a rolling upgrade and a rollback", setup="git", targets=NODES,
+    Part("last-release", "readers of 0.1.8 and of today during a rolling upgrade and a rollback", setup="git", targets=NODES,
          command="python3 tests/integration/last_release_test.py build"),
     Part("hosts", "libvlog.so and the wheel beside the Python packages of conda-forge (needs micromamba)",
          setup="engines openssl", targets=f"{NODES} vlog_c",
