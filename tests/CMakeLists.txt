@@ -195,7 +195,7 @@ vlog_test(control
 vlog_test(placement SOURCES scenario/operator_pairs_test.cc scenario/placement_test.cc DEPS vlog_backup vlog_harness)
 vlog_test(rest SOURCES scenario/rest_test.cc DEPS vlog_harness)
 vlog_test(idle SOURCES scenario/idle_test.cc DEPS vlog_embedded vlog_harness)
-vlog_test(swaps SOURCES scenario/swaps_test.cc DEPS vlog_backup vlog_sim vlog_testing)
+vlog_test(swaps SOURCES scenario/quorums_test.cc scenario/swaps_test.cc DEPS vlog_backup vlog_sim vlog_testing)
 vlog_test(size SOURCES scenario/long_chain_test.cc scenario/long_work_test.cc DEPS vlog_archive vlog_backup vlog_harness)
 vlog_test(protocols SOURCES scenario/protocols_test.cc DEPS vlog_lab vlog_loglet_suite)
 vlog_test(detector SOURCES scenario/detector_test.cc unit/detector_core_test.cc DEPS vlog_sim vlog_testing)
@@ -380,6 +380,8 @@ vlog_extra_test(scenario-coverage sh -c "exec \"$0\" --seeds 4 --shrink 0 --cove
 set_tests_properties(scenario-coverage PROPERTIES PROCESSORS 4)
 set_tests_properties(scenario-files scenario-coverage PROPERTIES
                      WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/docs/examples/scenarios)
+vlog_extra_test(enumeration $<TARGET_FILE:vlog-sim> --enumerate --nodes 3)
+set_tests_properties(enumeration PROPERTIES PROCESSORS 4)
 vlog_extra_test(lasting-faults sh -c "exec \"$0\" --seeds 2 --shrink 0 *.vlog" $<TARGET_FILE:vlog-sim>)
 set_tests_properties(lasting-faults PROPERTIES WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/scenario/lasting)
 vlog_script_test(experiments integration/experiments_test.py $<TARGET_FILE:vlog-sim>)

@@ -35,9 +35,9 @@ CI = [
          targets="fuzz-seeded", tests="fuzz",
          programs="rpc env real_system metastore electing node cluster detector reading overload damage consume flow "
                   "tools control placement rest idle swaps protocols size"),
-    Part("simulation", "20 seeds of each built-in simulation, and one of each example scenario",
+    Part("simulation", "20 seeds of each built-in simulation, the example scenarios, and the enumeration on three nodes",
          targets="vlog-sim buggy-machine",
-         tests="simulation swaps-of-kinds scenario-files lasting-faults experiments machines"),
+         tests="simulation swaps-of-kinds enumeration scenario-files lasting-faults experiments machines"),
     Part("operations", "settings, TLS, backups and operator commands on real nodes", setup="openssl yaml",
          targets=f"{NODES} vlog-sim vlog-kv test_node http-probe repair-program",
          tests="operations-on-nodes backup container settings certificates security user-input http rehome repairs verify",
@@ -101,6 +101,8 @@ RELEASE = [
                  'each=$((1 + (${MINUTES:-30} * 60 - 1) / $(build/bin/vlog-sim --list | wc -l)))\n'
                  'echo "test: each simulation runs for $each s, from seed $first"\n'
                  'exec build/bin/vlog-sim --first "$first" --seeds 1000000000 --seconds "$each"'),
+    Part("enumeration", "every operation with each quorum and each tolerated fault, on four and five nodes",
+         targets="vlog-sim", command="build/bin/vlog-sim --enumerate --nodes 4,5"),
     Part("last-release", "readers of 0.1.8 and of today during a rolling upgrade and a rollback", setup="git", targets=NODES,
          command="python3 tests/integration/last_release_test.py build"),
     Part("hosts", "libvlog.so and the wheel beside the Python packages of conda-forge (needs micromamba)",

@@ -11,6 +11,7 @@
 #include "admin/node_status.h"
 #include "loglets/copies.h"
 #include "loglets/placement.h"
+#include "loglets/quorums.h"
 #include "metastore/paxos/directory.h"
 #include "virtuallog/chain_room.h"
 #include "virtuallog/reconciler_core.h"
@@ -88,6 +89,10 @@ struct ClusterView {
   bool Serves(const Replica& replica) const;
   // Whether this life answers and serves now.
   bool Lives(const loglets::NodeLife& life) const;
+  // Lives(), for as long as this view exists.
+  loglets::IsAvailable Availability() const {
+    return [this](const loglets::NodeLife& life) { return Lives(life); };
+  }
   size_t Serving(const std::vector<Replica>& replicas) const;
   size_t Living(const std::vector<loglets::NodeLife>& lives) const;
   // The disk that the node has now; 0 if it does not answer.

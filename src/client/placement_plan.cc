@@ -179,14 +179,8 @@ std::vector<std::string> ReasonsAgainst(const ClusterView& view, const Swap& swa
   if (zone && swap.strict_zones) {
     reasons.push_back("the log requires strict zones, but " + loglets::FatalZoneText(*zone));
   }
-  const loglets::Needs& sealed = swap.before.groups()[0];
-  size_t seal = sealed.to_seal;
-  size_t sealing = view.Living(sealed.some_of);
-  if (sealing < seal) {
-    reasons.push_back(absl::StrCat("the open segment cannot be sealed: ", sealing, " of its ",
-                                   sealed.some_of.size(), " replicas are available (nodes ",
-                                   Listed(NodesOf(sealed.some_of)), "), ", seal, " are needed"));
-  }
+  const Status sealable = CheckCanSeal(swap.before, view.Availability());
+  if (!sealable.ok()) reasons.push_back(Message(sealable));
   return reasons;
 }
 

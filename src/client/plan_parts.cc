@@ -116,14 +116,8 @@ NodeId LogMover::LeastLoaded(const std::vector<NodeId>& nodes) {
 // Enough of the open segment must live to seal it, and enough nodes for the next one.
 void LogMover::Check(const LogView& log, const std::vector<NodeId>& nodes, size_t quorum) {
   const Needs& needs = log.open_segment()->needs.groups()[0];
-  size_t seal = needs.to_seal;
-  size_t living = view_.Living(needs.some_of);
-  if (living < seal) {
-    plan_->refusals.push_back(absl::StrCat(
-        "log ", log.name, ": its open segment cannot be sealed: ", living, " of its ",
-        needs.some_of.size(), " replicas are available (nodes ", Listed(NodesOf(needs.some_of)),
-        "), ", seal, " are needed; start the missing nodes"));
-  }
+  const Status sealable = CheckCanSeal(needs, view_.Availability());
+  if (!sealable.ok()) plan_->refusals.push_back("log " + log.name + ": " + Message(sealable));
   auto serves = [this](NodeId node) { return NodeServes(view_, node); };
   auto next = static_cast<size_t>(std::count_if(nodes.begin(), nodes.end(), serves));
   if (next >= (needs.min_in_sync > 0 ? std::min(quorum, needs.min_in_sync) : quorum)) return;

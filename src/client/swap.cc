@@ -88,10 +88,12 @@ Task<StatusOr<SwapPlan>> PlanSwap(Cluster& cluster, std::string log, SwapWish wi
   }
   virtuallog::Proposer proposer =
       std::bind_front(&Cluster::ProposeParams, &cluster, log, plan.to_kind);
-  StatusOr<std::string> params = co_await virtuallog::ProposeSwap(
-      std::move(now), (*kind)->pools_nodes(), std::move(propose), std::move(proposer));
+  StatusOr<std::string> params =
+      co_await virtuallog::ProposeSwap(now, *kind, propose, std::move(proposer));
   VLOG_CO_RETURN_IF_ERROR(params);
   plan.swap.after = (*kind)->NeedsOf(*params);
+  if (plan.policy.kind != chain->policy().kind)
+    plan.policy = PolicyToStore(now, propose, plan.swap.after);
   Status fits = CheckLeastCopies(wish.least_copies, plan.swap.after.acknowledging());
   VLOG_CO_RETURN_IF_ERROR(fits);
   plan.refusals = ReasonsAgainst(plan.view, plan.swap);

@@ -1,6 +1,6 @@
 # The contract, and the loglet types that need no network.
 vlog_library(loglets
-  SOURCES copies.cc dead_segments.cc factory.cc kind.cc move_session.cc remains.cc stream_key.cc tombstones.cc
+  SOURCES copies.cc dead_segments.cc factory.cc kind.cc move_session.cc quorums.cc remains.cc stream_key.cc tombstones.cc
           writers_table.cc choose_nodes.cc zones.cc memory/memory_loglet.cc local/local_core.cc local/local_host.cc
           local/local_loglet.cc
   DEPS vlog_storage

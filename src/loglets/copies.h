@@ -108,6 +108,8 @@ struct Inventory {
   size_t part = 0;  // the one of Needs::groups() that it is a replica of, whose offsets these are
   std::optional<Offset> corrupt_at = {};  // set while it is corrupt: the first record that it lacks
   uint64_t bytes = 0;  // an estimate for its untrimmed records; 0 if the node does not say
+  // For how long the present write of its node's disk has not finished; 0 if that is not unusual.
+  Duration pending_write{0};
 };
 
 // A read of [from, to) from the replica on one node.

@@ -136,6 +136,8 @@ class LogletKind {
   }
   // Whether the policy's candidates are a pool, of which each part of a loglet takes some.
   virtual bool pools_nodes() const { return false; }
+  // Whether the replicas of a new loglet are an in-sync set; see Needs::min_in_sync.
+  virtual bool has_in_sync_set() const { return false; }
 };
 
 }  // namespace vlog::loglets

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/user_text.h"
+#include "loglets/quorums.h"
 
 namespace vlog::loglets {
 namespace {
@@ -56,8 +57,7 @@ std::vector<NodeId> Rebalance(const Zones& zones, std::vector<NodeId> members,
 size_t MostPerZone(const Needs& group) {
   size_t replicas = group.some_of.size();
   if (replicas == 0) return 0;
-  if (group.min_in_sync > 0) return replicas - std::min(replicas, group.min_in_sync);
-  size_t spare = replicas - std::min(replicas, std::max(group.least, group.to_seal));
+  size_t spare = replicas - std::min(replicas, ReplicasNeeded(group, Operation::kFailover));
   return std::min(group.acknowledging() - 1, spare);
 }
 

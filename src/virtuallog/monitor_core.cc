@@ -219,16 +219,4 @@ Duration TurnOf(NodeId self, const loglets::Needs& needs, const LivenessOf& of, 
          trip.Handover(4 * kTurn) * static_cast<int64_t>(self.value() % 16);
 }
 
-Status CheckCanSeal(const loglets::Needs& needs, const LivenessOf& of) {
-  // The first part of a loglet decides where it ends.
-  const loglets::Needs& sealed = needs.groups().front();
-  const auto heard = std::ranges::count_if(sealed.some_of, [&of](const loglets::NodeLife& life) {
-    return of({life.node, Incarnation(), life.disk}) == Liveness::kAlive;
-  });
-  if (std::cmp_greater_equal(heard, sealed.to_seal)) return absl::OkStatus();
-  return absl::UnavailableError(
-      absl::StrCat("this node reaches only ", heard, " of the ", sealed.to_seal,
-                   " replicas needed to seal the open segment, so nothing was sealed"));
-}
-
 }  // namespace vlog::virtuallog

@@ -97,10 +97,6 @@ int64_t MillisToWait(const Chain& chain, Liveness state, WallTime now);
 Duration TurnOf(NodeId self, const loglets::Needs& needs, const LivenessOf& of,
                 RoundTrip trip = {});
 
-// kUnavailable: this node hears too few replicas to finish a seal. A seal that is begun and not
-// finished stops a loglet that may still work for others.
-Status CheckCanSeal(const loglets::Needs& needs, const LivenessOf& of);
-
 }  // namespace vlog::virtuallog
 
 #endif  // VLOG_VIRTUALLOG_MONITOR_CORE_H_

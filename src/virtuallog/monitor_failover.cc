@@ -3,6 +3,7 @@
 
 #include "base/backoff.h"
 #include "base/user_text.h"
+#include "loglets/quorums.h"
 #include "virtuallog/monitor.h"
 
 namespace vlog::virtuallog {
@@ -185,7 +186,12 @@ Task<Diagnosis> Monitor::Confirm(Watched* watched, loglets::Needs needs, Diagnos
 Task<Status> Monitor::FailOver(SharedLog* log, SegmentIndex broken, Diagnosis diagnosis) {
   std::shared_ptr<const Chain> chain = log->known_chain();
   if (stopping_ || chain->last().index != broken) co_return absl::OkStatus();
-  const Status can_seal = CheckCanSeal(NeedsOf(*chain).value_or(loglets::Needs()), liveness_);
+  // A failover also tries with the fewest replicas that could seal, which are enough while a Paxos
+  // leader has not stepped down.
+  const loglets::Needs needs = NeedsOf(*chain).value_or(loglets::Needs());
+  const Status can_seal = CheckCanSeal(needs, needs.to_seal, [this](const loglets::NodeLife& life) {
+    return liveness_({life.node, Incarnation(), life.disk}) == Liveness::kAlive;
+  });
   VLOG_CO_RETURN_IF_ERROR(can_seal);
   ReconfigureRequest request;
   request.reason = "fail-over: " + diagnosis.reason;

@@ -8,6 +8,7 @@
 #include "virtuallog/acts.h"
 #include "virtuallog/monitor_core.h"
 #include "virtuallog/preferred_leader_core.h"
+#include "virtuallog/seal_guard.h"
 #include "virtuallog/segment_loglet.h"
 #include "virtuallog/swap_guard.h"
 #include "virtuallog/swap_hints.h"
@@ -22,6 +23,29 @@ constexpr Duration kIntentTime = std::chrono::seconds(10);
 constexpr Duration kExpiredIntentGrace = std::chrono::seconds(2);
 // For the chain to be read once somebody else has changed it.
 constexpr Duration kShow = std::chrono::seconds(1);
+
+Task<Status> AskNodes(LogContext* context, Acts* acts, ReconfigureRequest request) {
+  // Nodes of older versions do not check which log of this name is meant.
+  Status same = co_await context->Look();
+  VLOG_CO_RETURN_IF_ERROR(same);
+  SegmentIndex before = context->chain()->last().index;
+  const bool seals = request.kind == kMarkerKind;
+  Status asked = co_await acts->Reconfigure(context->log(), std::move(request));
+  co_await context->RefreshWithin(context->round_trip().Nested(kShow));
+  // That may have joined a read which began before the change.
+  bool missed = asked.ok() && context->chain()->last().index == before;
+  if (missed) co_await context->RefreshWithin(context->round_trip().Nested(kShow));
+  // A seal whose answer was lost has nothing left to change once the log has ended.
+  const bool proven = seals && absl::IsUnknown(asked) && !HasCause(asked, kCauseUnrepeatable) &&
+                      context->chain()->ended() && !context->deleted();
+  co_return proven ? absl::OkStatus() : asked;
+}
+
+// A permanent seal is meant to stop the log.
+Task<Status> GuardSeal(LogContext* context, Segment last, std::string successor_kind) {
+  if (successor_kind == kMarkerKind) co_return absl::OkStatus();
+  co_return co_await CheckSealCanFinish(context, std::move(last));
+}
 
 }  // namespace
 
@@ -71,8 +95,7 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
     before.leader = co_await (*old)->FindLeader(context_.IdOf(last), last.made.params);
   Proposer proposer = std::bind_front(&loglets::LogletKind::ProposeParams, *kind);
   Task<StatusOr<std::string>> proposing =
-      planned ? ProposeSwap(before, (*kind)->pools_nodes(), std::move(propose), proposer)
-              : proposer(std::move(propose));
+      planned ? ProposeSwap(before, *kind, propose, proposer) : proposer(propose);
   StatusOr<std::string> params = co_await std::move(proposing);
   VLOG_CO_RETURN_IF_ERROR(params);
   proposal.params = *std::move(params);
@@ -80,11 +103,8 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
     Status hosted = co_await CheckHosted(&context_.factory(), last.made, proposal);
     VLOG_CO_RETURN_IF_ERROR(hosted);
   }
-  // An in-sync set shrinks, and then no longer shows how many replicas the log should have.
   const loglets::Needs after = (*kind)->NeedsOf(proposal.params);
-  if (other_kind && proposal.policy && proposal.policy->copies == 0 && after.min_in_sync > 0 &&
-      after.replica_count() > loglets::kUsualCopies)
-    proposal.policy->copies = static_cast<uint32_t>(after.replica_count());
+  if (other_kind && proposal.policy) proposal.policy = PolicyToStore(before, propose, after);
   if (GetsStandIn(request, last.made, before, policy, after)) proposal.reason += kStandInNote;
   co_return std::move(proposal);
 }
@@ -96,22 +116,8 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
   Status fresh;
   if (context_.ActsToFollow(request.kind) == nullptr) fresh = co_await context_.Refresh();
   VLOG_CO_RETURN_IF_ERROR(fresh);
-  if (Acts* acts = context_.ActsToFollow(request.kind)) {
-    // Nodes of older versions do not check which log of this name is meant.
-    Status same = co_await context_.Look();
-    VLOG_CO_RETURN_IF_ERROR(same);
-    SegmentIndex before = context_.chain()->last().index;
-    const bool seals = request.kind == kMarkerKind;
-    Status asked = co_await acts->Reconfigure(context_.log(), std::move(request));
-    co_await context_.RefreshWithin(context_.round_trip().Nested(kShow));
-    // That may have joined a read which began before the change.
-    bool missed = asked.ok() && context_.chain()->last().index == before;
-    if (missed) co_await context_.RefreshWithin(context_.round_trip().Nested(kShow));
-    // A seal whose answer was lost has nothing left to change once the log has ended.
-    const bool proven = seals && absl::IsUnknown(asked) && !HasCause(asked, kCauseUnrepeatable) &&
-                        context_.chain()->ended() && !context_.deleted();
-    co_return proven ? absl::OkStatus() : asked;
-  }
+  if (Acts* acts = context_.ActsToFollow(request.kind))
+    co_return co_await AskNodes(&context_, acts, std::move(request));
   if (!request.repair && request.kind != kMarkerKind) {
     Status room = context_.CheckRoomForSwap();
     VLOG_CO_RETURN_IF_ERROR(room);
@@ -143,6 +149,7 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
       VLOG_CO_RETURN_IF_ERROR(proposed);
       proposal = *std::move(proposed);
       Status kept = CheckSwap(context_.factory(), request, last.made, proposal);
+      if (kept.ok()) kept = co_await GuardSeal(&context_, last, proposal.kind);
       VLOG_CO_RETURN_IF_ERROR(kept);
       proposed_on = last.index;
       continue;
@@ -198,6 +205,8 @@ Task<Status> Reconfigurer::CarryOut(Proposal proposal, Segment last, Reconfigure
   // Half of the chain's next write is done while appends still flow.
   context_.tasks().Spawn(ReserveBeside());
   Status prepared = co_await Prepare(proposal, SegmentIndex(last.index.value() + 1));
+  // A replica may have failed meanwhile.
+  if (prepared.ok()) prepared = co_await GuardSeal(&context_, last, proposal.kind);
   if (!prepared.ok()) co_return co_await Withdraw(proposal, last, prepared);
   times->Prepared(Now());
   Choice choice;

@@ -46,7 +46,8 @@ class Reconfigurer {
   // OK: the chain holds this proposal. kAborted: superseded by another change, or not the segment
   // that the request is for. kInvalidArgument: no
   // such kind. kFailedPrecondition: the log has ended. kUnknown: it may still happen, for its plan
-  // stands in the chain and others may carry it out. Other errors: it did not and will not happen;
+  // stands in the chain and others may carry it out. kUnavailable, if too few replicas could finish
+  // the seal, and other errors: it did not and will not happen;
   // if its plan was withdrawn when somebody had sealed the segment for it already, another
   // successor follows.
   Task<Status> Reconfigure(ReconfigureRequest request);

@@ -313,8 +313,7 @@ Task<void> Repairer::Swap(Minded* minded, Target target, ClusterState cluster) {
   request.repair = verdict.step->cause != Fault::kIncomplete;
   request.allow_fewer_copies = true;  // the policy decides
   request.after_failure = !verdict.step->gone.empty();
-  Status swapped = CheckCanSeal(active.state.needs, liveness_);
-  if (swapped.ok()) swapped = co_await log->Reconfigure(std::move(request));
+  Status swapped = co_await log->Reconfigure(std::move(request));
   if (absl::IsAborted(swapped)) co_return;  // somebody else did
   if (swapped.ok() && !verdict.step->gone.empty()) ++replacements_;
   if (!swapped.ok()) active.rest_until = Now() + 2 * kTroubledLook;

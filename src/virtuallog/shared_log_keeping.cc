@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "metastore/metastore.h"
+#include "virtuallog/seal_guard.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::virtuallog {
@@ -136,6 +137,7 @@ Task<StatusOr<Proposal>> SharedLog::SealEmpty(Segment last) {
   next = {next.id, next.kind, *params, "the archive was turned off", env().ProcessName()};
   LogletId id{name(), SegmentIndex(last.index.value() + 1), next.id};
   Status prepared = co_await (*kind)->Prepare(std::move(id), next.params);
+  if (prepared.ok()) prepared = co_await CheckSealCanFinish(&context_, last);
   VLOG_CO_RETURN_IF_ERROR(prepared);
   StatusOr<std::shared_ptr<loglets::Loglet>> loglet = co_await context_.Open(last);
   VLOG_CO_RETURN_IF_ERROR(loglet);

@@ -38,6 +38,20 @@ size_t CountToKeep(const Predecessor& before, bool pools, const loglets::Propose
   return request.wish.nodes.empty() ? count : std::min(count, request.wish.nodes.size());
 }
 
+// The write quorum for a swap into or out of an in-sync set, whose own quorum is all its members.
+// It keeps the failures that the log tolerates. 0: the policy or the type decides.
+size_t QuorumToKeep(const Predecessor& before, const loglets::LogletKind& kind,
+                    const loglets::ProposeRequest& request) {
+  const loglets::Policy& policy = request.policy;
+  if (policy.copies == 0 || policy.kind == request.previous_kind ||
+      HasRoles(kind.pools_nodes(), request))
+    return 0;
+  const size_t majority = policy.copies / 2 + 1;
+  if (!kind.has_in_sync_set()) return before.needs.min_in_sync > 0 ? majority : 0;
+  const size_t had = before.needs.promised();
+  return had < policy.copies ? std::max(had, majority) : 0;
+}
+
 // Puts the replicas before the policy's other candidates, which get only the places that are left.
 void NameReplicas(const loglets::Placement& current, NodeId leader, loglets::Policy* policy) {
   std::vector<NodeId> named = std::exchange(policy->candidates, current.nodes);
@@ -51,8 +65,9 @@ void NameReplicas(const loglets::Placement& current, NodeId leader, loglets::Pol
 
 }  // namespace
 
-Task<StatusOr<std::string>> ProposeSwap(Predecessor before, bool pools,
+Task<StatusOr<std::string>> ProposeSwap(Predecessor before, const loglets::LogletKind* kind,
                                         loglets::ProposeRequest request, Proposer propose) {
+  const bool pools = kind->pools_nodes();
   loglets::Policy& policy = request.policy;
   request.current.sequencer = before.leader;
   loglets::ProposeRequest unhinted = request;
@@ -62,6 +77,8 @@ Task<StatusOr<std::string>> ProposeSwap(Predecessor before, bool pools,
     request.current.nodes = ReplicasOf(before, policy);
     if (policy.copies == 0)
       policy.copies = static_cast<uint32_t>(CountToKeep(before, pools, request));
+    if (policy.write_quorum == 0)
+      policy.write_quorum = static_cast<uint32_t>(QuorumToKeep(before, *kind, request));
     const NodeId leader =
         request.wish.sequencer != NodeId() ? request.wish.sequencer : before.leader;
     if (!pools && request.wish.nodes.empty() && !request.current.nodes.empty())
@@ -76,10 +93,23 @@ Task<StatusOr<std::string>> ProposeSwap(Predecessor before, bool pools,
   };
   if (!is_refusal(hinted.status())) co_return hinted;
   policy.copies = unhinted.policy.copies;
+  policy.write_quorum = unhinted.policy.write_quorum;
   request.current.nodes.clear();
   StatusOr<std::string> params = co_await propose(std::move(request));
   if (is_refusal(params.status())) params = co_await propose(std::move(unhinted));
   co_return params.ok() ? params : hinted;
+}
+
+loglets::Policy PolicyToStore(const Predecessor& before, const loglets::ProposeRequest& request,
+                              const loglets::Needs& after) {
+  loglets::Policy policy = request.policy;
+  if (policy.copies > 0 || after.min_in_sync == 0) return policy;
+  // The set begins without the replicas that are down.
+  const size_t intended =
+      std::min(CountToKeep(before, /*pools=*/false, request), before.needs.replica_count());
+  const size_t count = std::max(intended, after.replica_count());
+  if (count > loglets::kUsualCopies) policy.copies = static_cast<uint32_t>(count);
+  return policy;
 }
 
 }  // namespace vlog::virtuallog

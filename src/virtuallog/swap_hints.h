@@ -20,10 +20,15 @@ struct Predecessor {
 // LogletKind::ProposeParams() of the new type, in this process or on a node.
 using Proposer = std::function<Task<StatusOr<std::string>>(loglets::ProposeRequest)>;
 
-// Proposes the successor with hints. If the new type cannot work with the present replicas, it is
-// asked again without their number, and then without them. `pools`: its LogletKind::pools_nodes().
-Task<StatusOr<std::string>> ProposeSwap(Predecessor before, bool pools,
+// Proposes the successor, of the type `kind`, with hints. If that type cannot work with the present
+// replicas, it is asked again without their number, and then without them.
+Task<StatusOr<std::string>> ProposeSwap(Predecessor before, const loglets::LogletKind* kind,
                                         loglets::ProposeRequest request, Proposer propose);
+
+// The log's policy once `request` has given it a segment of another type. An in-sync set shrinks,
+// so the policy has to remember how many replicas the log should have.
+loglets::Policy PolicyToStore(const Predecessor& before, const loglets::ProposeRequest& request,
+                              const loglets::Needs& after);
 
 }  // namespace vlog::virtuallog
 

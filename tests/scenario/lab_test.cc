@@ -84,6 +84,45 @@ TEST_CASE("Experiment: a stall fails the run only while a majority is connected"
         seconds(10));
 }
 
+TEST_CASE("Experiment: any other call fails the run if it waits or fails with well replicas") {
+  Availability judge(Parsed("20s end\n"));
+  RunReport report;
+  CallTally calls;
+  const CallType type =
+      GENERATE(CallType::kTailCheck, CallType::kRead, CallType::kDelivery, CallType::kTrim);
+  // A fault began after one second, and lasts.
+  const auto look = [&](int at, bool well) {
+    judge.Look({seconds(at), true, false, 0, seconds(1)}, &report);
+    judge.LookAtCalls(
+        "reader1", type, &calls, [well] { return well; }, &report);
+    return report.ok();
+  };
+  const auto fail = [&calls] {
+    ++calls.open;
+    calls.End(absl::UnavailableError("no answer"));
+  };
+  SECTION("it fails") {
+    fail();
+    CHECK(look(5, true));
+    fail();
+    CHECK(look(7, false));
+    fail();
+    CHECK_FALSE(look(8, true));
+  }
+  SECTION("it waits") {
+    calls.open = 2;
+    CHECK(look(4, true));
+    CHECK(look(6, false));
+    CHECK(look(10, true));
+    calls.End(absl::OkStatus());
+    CHECK(look(12, true));
+    CHECK(look(16, true));
+    CHECK_FALSE(look(18, true));
+  }
+  CHECK(report.rule == "availability");
+  CHECK_THAT(report.why, Catch::Contains(" of reader1 "));
+}
+
 TEST_CASE("Experiment: the same file and seed are the same run, looked at or not") {
   RunReport first = Run(kSwapper, 5);
   CHECK(Run(kSwapper, 5).trace_hash == first.trace_hash);

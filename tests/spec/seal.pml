@@ -178,6 +178,10 @@ end_reader:
 #endif
 
 #ifdef TAIL_CHECK
+#define Highest Max(word[0], Max(word[1], word[2]))
+/* The second largest; a silent server counts as 0. */
+#define Middle Max(Min(word[0], word[1]), Min(Max(word[0], word[1]), word[2]))
+
 /* TailCheckCore::OnWord */
 inline Ask(i) {
   atomic {
@@ -190,20 +194,25 @@ inline Ask(i) {
 #endif
        words = words | (1 << i);
        word[i] = durable[i]
+    fi;
+    /* TailCheckCore::Judge: a silent server may hold anything. The smallest bound stays. */
+    if
+    :: Count(words) == 2 -> bound = Min(bound, Highest)
+    :: Count(words) == 3 -> bound = Min(bound, Middle)
+    :: else
     fi
   }
 }
 
-/* The second largest. */
-#define Middle Max(Min(word[0], word[1]), Min(Max(word[0], word[1]), word[2]))
-
 active proctype TailCheck() {
   byte word[3];
   byte words, before, tail;
+  byte bound = RECORDS + 1;
 #ifdef BUG_OLDER_ROUND
   word[0] = durable[0];
   word[1] = durable[1];
   words = 3;
+  bound = Highest;
 #endif
   before = acked; /* TailChecks::Join: only a round that begins after the call */
   do
@@ -211,13 +220,7 @@ active proctype TailCheck() {
   :: Ask(1)
   :: Ask(2)
   :: atomic {
-       /* TailCheckCore::Judge: what W have, if no silent server can make it higher. */
-       if
-       :: words == 3 && word[0] == word[1] -> tail = word[0]
-       :: words == 5 && word[0] == word[2] -> tail = word[0]
-       :: words == 6 && word[1] == word[2] -> tail = word[1]
-       :: words == 7 -> tail = Middle
-       fi;
+       Middle >= bound -> tail = Middle; /* what W have */
        assert(tail >= before);
        told = tail;
        assert(!passed || told <= end);
@@ -230,6 +233,7 @@ over:
     word[1] = 0;
     word[2] = 0;
     words = 0;
+    bound = 0;
     before = 0;
     tail = 0
   }

@@ -432,7 +432,7 @@ TEST_CASE("Plans: a log is sealed by as many copies as its kind needs for that")
   Stop(view, 2);
   Stop(view, 3);
   std::vector<std::string> refusals = PlanDrain(view, NodeId(2)).refusals;
-  CHECK(Mentions(refusals, "its open segment cannot be sealed: 3 of its 5 replicas are available"));
+  CHECK(Mentions(refusals, "the open segment cannot be sealed: 3 of its 5 replicas are available"));
   CHECK(Mentions(ReasonsAgainst(view, swap), "cannot be sealed: 3 of its 5"));
 }
 

@@ -104,6 +104,39 @@ TEST_CASE("Tail check: two of three that agree suffice, else their notices are a
   CHECK((*check.result())->tail == Offset(7));
 }
 
+TEST_CASE("Tail check: it ends although the leader stays ahead of the only follower") {
+  TailCheckCore check(ThreeServers(), {}, At(0));
+  check.OnWord(0, Tail(7), At(1));
+  check.OnWord(1, Tail(5), At(1));
+  check.OnWord(0, Tail(9), At(2));
+  check.OnWord(1, Tail(6), At(2));
+  check.OnWord(0, Tail(11), At(3));
+  CHECK_FALSE(check.result());
+  check.OnWord(1, Tail(8), At(3));
+  REQUIRE(check.result());
+  CHECK((*check.result())->tail == Offset(8));
+}
+
+TEST_CASE("Tail check: it keeps no bound that had to believe a restarted server") {
+  Params params = ThreeServers();
+  params.replicas.push_back({NodeId(4), DiskId(104)});
+  params.replicas.push_back({NodeId(5), DiskId(105)});
+  params.write_quorum = 3;
+  TailCheckCore check(params, {}, At(0));
+  // Servers 0, 3 and 4 have acknowledged offset 6, and server 0 has lost it.
+  ServerWord restarted = Tail(6);
+  restarted.restarted = true;
+  check.OnWord(0, restarted, At(1));
+  check.OnWord(1, Tail(6), At(1));
+  check.OnWord(2, Tail(5), At(1));
+  check.OnWord(3, Tail(7), At(2));
+  CHECK_FALSE(check.result());
+  check.OnWord(1, Tail(7), At(3));
+  check.OnWord(2, Tail(7), At(3));
+  REQUIRE(check.result());
+  CHECK((*check.result())->tail == Offset(7));
+}
+
 TEST_CASE("Tail check: race 43, one sealed server ends it and its tail is no proof") {
   for (ServerCode code : {ServerCode::kOk, ServerCode::kSealed, ServerCode::kGone}) {
     TailCheckCore check(ThreeServers(), {}, At(0));

@@ -91,6 +91,27 @@ std::string PolicyText(const loglets::Policy& policy) {
   return text;
 }
 
+std::string ToleranceText(const loglets::Needs& needs, const loglets::IsAvailable& available) {
+  const std::optional<loglets::Tolerance> spare = loglets::ToleranceOf(needs, available);
+  if (!spare || spare->uniform()) return "";
+  auto text = [](int64_t count, bool plural) -> std::string {
+    if (count < 0) return plural ? "are unavailable" : "is impossible";
+    return absl::StrCat(plural ? "tolerate " : "tolerates ",
+                        count == 0 ? "no" : absl::StrCat(count), " more failure",
+                        count > 1 ? "s" : "");
+  };
+  return absl::StrCat("appends ", text(spare->appends, true), ", linearizable reads ",
+                      text(spare->reads, true), ", and a failover ", text(spare->failover, false));
+}
+
+std::string ToleranceJson(const loglets::Needs& needs, const loglets::IsAvailable& available) {
+  const std::optional<loglets::Tolerance> spare = loglets::ToleranceOf(needs, available);
+  if (!spare) return "null";
+  JsonObject json;
+  json.Raw("appends", absl::StrCat(spare->appends)).Raw("reads", absl::StrCat(spare->reads));
+  return json.Raw("failover", absl::StrCat(spare->failover)).Finish();
+}
+
 std::string PolicyJson(const loglets::Policy& policy) {
   JsonArray candidates;
   for (NodeId node : policy.candidates) candidates.Raw(std::to_string(node.value()));

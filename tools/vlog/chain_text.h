@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "loglets/quorums.h"
 #include "virtuallog/chain.h"
 #include "virtuallog/shared_log.h"
 
@@ -27,6 +28,11 @@ std::string RehomedJson(const virtuallog::Segment& segment);
 // "sequencer, 3 copies, 2 before an acknowledgement, preferably on nodes 1, 2, 3"
 std::string PolicyText(const loglets::Policy& policy);
 std::string PolicyJson(const loglets::Policy& policy);
+// "appends tolerate 2 more failures, linearizable reads ..."; "" if appends, reads and a failover
+// tolerate the same number.
+std::string ToleranceText(const loglets::Needs& needs, const loglets::IsAvailable& available);
+// "null" for a loglet without quorums.
+std::string ToleranceJson(const loglets::Needs& needs, const loglets::IsAvailable& available);
 
 Task<StatusOr<ChainState>> ReadChainState(virtuallog::SharedLog& log);
 // A line on standard error if no majority of the metastore told the chain.

@@ -9,6 +9,7 @@
 #include "commands.h"
 #include "config/values.h"
 #include "exit_code.h"
+#include "virtuallog/swap_guard.h"
 
 namespace vlog::cli {
 namespace {
@@ -44,6 +45,8 @@ void PrintPlan(const std::string& log, const client::SwapPlan& plan, Output& out
                         plan.about.value(), " or a little later"));
   out.Line("  from  " + plan.from_kind + ": " + Text(plan.swap.before));
   out.Line("  to    " + plan.to_kind + ": " + Text(plan.swap.after));
+  const std::string spare = ToleranceText(plan.swap.after, plan.view.Availability());
+  if (!spare.empty()) out.Line("        " + spare);
   out.Line("  later " + PolicyText(plan.policy));
   for (const auto& [node, view] : plan.view.nodes) {
     std::string state = "does not answer: " + Message(view.answer);
@@ -75,6 +78,7 @@ std::string PlanJson(const std::string& log, const client::SwapPlan& plan) {
   json.Text("from_kind", plan.from_kind).Raw("from", Json(plan.swap.before));
   json.Text("to_kind", plan.to_kind).Raw("to", Json(plan.swap.after));
   json.Raw("policy", PolicyJson(plan.policy)).Raw("refusals", refusals.Finish());
+  json.Raw("tolerates", ToleranceJson(plan.swap.after, plan.view.Availability()));
   return json.Finish();
 }
 
@@ -91,10 +95,14 @@ Status CheckNoCopies(uint32_t copies, uint32_t least_copies) {
       "quorum flags");
 }
 
-Task<int> Create(Shell& shell, std::string name, client::NewLog made) {
+Task<int> Create(Shell& shell, std::string name, client::NewLog made, client::ClusterView view) {
   StatusOr<virtuallog::SharedLog*> log = co_await shell.cluster().CreateLog(name, std::move(made));
   if (absl::IsAlreadyExists(log.status())) co_return Fail(log.status(), kOtherName);
   if (!log.ok()) co_return Fail(log.status());
+  const loglets::Needs needs =
+      virtuallog::NeedsOfProposal(shell.cluster().factory(), (*log)->known_chain()->last().made);
+  const std::string spare = ToleranceText(needs, view.Availability());
+  if (!spare.empty()) Say("log " + name + ": " + spare);
   shell.Answer(name, JsonObject().Text("log", name));
   co_return kDone;
 }
@@ -128,7 +136,7 @@ Task<int> CreateLog(Shell& shell, CreateArguments arguments) {
   if (IsOnEngine(*cluster, arguments.made.kind)) {
     Status fine = CheckNoCopies(arguments.copies, arguments.least_copies);
     if (!fine.ok()) co_return Fail(fine);
-    co_return co_await Create(shell, arguments.name, arguments.made);
+    co_return co_await Create(shell, arguments.name, arguments.made, client::ClusterView());
   }
   client::LookOptions options;
   options.logs = false;
@@ -160,7 +168,7 @@ Task<int> CreateLog(Shell& shell, CreateArguments arguments) {
   if (!fits.ok()) co_return Fail(fits);
   // Nodes that nobody named are chosen when it is made, of those in service then.
   made.policy = *std::move(policy);
-  co_return co_await Create(shell, arguments.name, std::move(made));
+  co_return co_await Create(shell, arguments.name, std::move(made), std::move(view));
 }
 
 Task<int> ReconfigureOnCluster(Shell& shell, ReconfigureArguments arguments) {

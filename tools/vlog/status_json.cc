@@ -171,6 +171,7 @@ std::string LogJson(const ClusterView& view, const LogView& log, const LogHealth
   if (!needs.owner.empty()) json.Text("owner", needs.owner);
   if (needs.min_in_sync > 0) json.Number("min_in_sync", needs.min_in_sync);
   if (!needs.parts.empty()) json.Number("stripes", needs.parts.size() - 1);
+  json.Raw("tolerates", ToleranceJson(needs, view.Availability()));
   if (health.fatal_zone) json.Text("fatal_zone", *health.fatal_zone);
   json.Raw("leader", health.leader ? std::to_string(health.leader->value()) : "null");
   JsonArray copies;

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "admin/new_disk.h"
+#include "chain_text.h"
 #include "client/log_health.h"
 #include "config/values.h"
 #include "consensus/quorum.h"
@@ -216,6 +217,27 @@ std::string RisksText(const LogView& log, const LogHealth& health) {
   return text;
 }
 
+// One line for all logs that tolerate the same failures.
+std::string TolerancesText(const ClusterView& view) {
+  constexpr size_t kMostNamed = 3;
+  std::map<std::string, std::vector<std::string>> logs;
+  for (const LogView& log : view.logs) {
+    if (const client::SegmentView* open = log.open_segment())
+      logs[ToleranceText(open->needs, view.Availability())].push_back(log.name);
+  }
+  logs.erase("");
+  std::string text;
+  for (const auto& [tolerance, names] : logs) {
+    text += names.size() == 1 ? "log " : "logs ";
+    for (size_t i = 0; i < std::min(names.size(), kMostNamed); ++i)
+      absl::StrAppend(&text, i == 0 ? "" : ", ", names[i]);
+    if (names.size() > kMostNamed)
+      absl::StrAppend(&text, " and ", names.size() - kMostNamed, " more");
+    absl::StrAppend(&text, ": ", tolerance, "\n");
+  }
+  return text;
+}
+
 std::string LogTable(const ClusterView& view, const std::vector<LogHealth>& logs) {
   std::vector<Row> rows;
   rows.push_back(
@@ -243,7 +265,7 @@ std::string LogTable(const ClusterView& view, const std::vector<LogHealth>& logs
   }
   std::string text = Table(rows, {"SEGMENT", "TAIL", "LEADER"});
   for (size_t i = 0; i < view.logs.size(); ++i) text += RisksText(view.logs[i], logs[i]);
-  return text;
+  return text + TolerancesText(view);
 }
 
 // "log a: segments 0, 1, 2: node 3 lacks records"

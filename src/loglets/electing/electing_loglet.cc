@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "env/retry.h"
+#include "loglets/on_nodes/read_order.h"
 
 namespace vlog::loglets::electing {
 namespace {
@@ -33,6 +34,14 @@ std::shared_ptr<Poll> AskAll(const std::shared_ptr<ReplicaClient>& client, Verb 
 
 Status Trimmed() { return absl::OutOfRangeError("the records were trimmed"); }
 Status Gone() { return absl::FailedPreconditionError("the loglet was sealed and deleted"); }
+
+std::vector<size_t> ServingInTurnFrom(const ReplicaClient& client, size_t first) {
+  std::vector<size_t> order =
+      on_nodes::ReadOrder(client.peers, client.members(), first,
+                          [&client](size_t each) { return client.NodeOf(each); });
+  std::erase_if(order, [&client](size_t each) { return !client.params.members[each].serves; });
+  return order;
+}
 
 size_t NearestServing(const ReplicaClient& client, size_t member) {
   for (size_t each = 0; each < client.members(); ++each) {
@@ -138,6 +147,7 @@ std::shared_ptr<Subscription> ElectingLoglet::Subscribe(const Subscriber& subscr
     setup.left = [weak = weak_from_this()](NodeId node) {
       const std::shared_ptr<ElectingLoglet> self = weak.lock();
       if (self == nullptr) return;
+      self->guessed_ = false;
       for (size_t* member : {&self->watched_, &self->reads_from_}) {
         if (self->client_->NodeOf(*member) == node) *member = self->NextServing(*member);
       }
@@ -166,7 +176,7 @@ Task<StatusOr<Tail>> ElectingLoglet::AwaitTail(Offset beyond, Instant deadline) 
 void ElectingLoglet::Watch() {
   if (watching_) return;
   watching_ = true;
-  size_t member = watched_;
+  const size_t member = ServingInTurnFrom(*client_, watched_).front();
   ReplicaRequest request;
   request.from = client_->known_tail();
   if (!idle_ || idle_->first != client_->known_tail())
@@ -214,18 +224,16 @@ Task<StatusOr<ReadResult>> ElectingLoglet::ReadOnce(ReplicaRequest request) {
   Offset next = request.to;
   bool all_lack = true;
   Status silent = absl::UnavailableError("the reachable replicas are lagging");
+  if (std::exchange(guessed_, false)) reads_from_ = NearestServing(*client, reads_from_);
   // Other reads may move reads_from_ meanwhile.
-  size_t first = reads_from_;
-  size_t member = first;
-  do {
+  const std::vector<size_t> turns = ServingInTurnFrom(*client, reads_from_);
+  for (const size_t member : turns) {
     if (request.from < TrimHint()) co_return Trimmed();
     const Instant began = client->Now();
     StatusOr<ReplicaReply> reply = co_await client->Run(
         member, kReadVerb, request, read_timeout_.AtLeast(client->timing().answer));
     if (!reply.ok() || !reply->batches.empty())
       read_timeout_.Note(reply.ok(), client->peers, client->NodeOf(member), began, client->Now());
-    size_t asked = member;
-    member = NextServing(member);
     if (absl::IsPermissionDenied(reply.status())) co_return reply.status();
     if (!reply.ok()) {
       all_lack = false;
@@ -234,8 +242,8 @@ Task<StatusOr<ReadResult>> ElectingLoglet::ReadOnce(ReplicaRequest request) {
       co_return Trimmed();
     } else if (reply->word.code == Code::kOk) {
       // A handle that a failure has sent to a distant replica tries a nearer one now and then.
-      const size_t nearest = NearestServing(*client, asked);
-      reads_from_ = nearest != asked && client->env.RandomBelow(8) == 0 ? nearest : asked;
+      const size_t nearest = NearestServing(*client, member);
+      reads_from_ = nearest != member && client->env.RandomBelow(8) == 0 ? nearest : member;
       ReadResult result;
       result.batches = std::move(reply->batches);
       co_return std::move(result);
@@ -244,7 +252,7 @@ Task<StatusOr<ReadResult>> ElectingLoglet::ReadOnce(ReplicaRequest request) {
     } else if (reply->word.code != Code::kLost) {
       all_lack = false;
     }
-  } while (member != first);
+  }
   if (!all_lack) {
     co_return absl::UnavailableError("no reachable replica has the records: " + Message(silent));
   }

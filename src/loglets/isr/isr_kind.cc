@@ -13,6 +13,8 @@ class IsrKind final : public sequencer::ServerKind {
   IsrKind(env::Env& env, rpc::Peers& peers, SequencerKindOptions options)
       : ServerKind(kIsrKind, env, peers, std::move(options)) {}
 
+  bool has_in_sync_set() const override { return true; }
+
  private:
   Task<StatusOr<sequencer::Params>> ChooseParams(ProposeRequest /*request*/, Roll roll) override {
     auto members = isr::ChooseMembers(roll.wanted, roll.candidates, roll.census.nodes);

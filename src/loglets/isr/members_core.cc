@@ -12,8 +12,10 @@ size_t MinInSync(const sequencer::Wanted& wanted, size_t count) {
   const Policy& policy = wanted.policy;
   size_t replicas = policy.copies > 0 ? policy.copies : std::min(count, kUsualCopies);
   size_t least = std::max<size_t>(replicas, 2) - 1;
-  if (policy.copies == 0 && wanted.previous)
-    least = std::max<size_t>(least, wanted.previous->min_in_sync);
+  const size_t had = wanted.previous ? wanted.previous->min_in_sync : 0;
+  if (policy.copies == 0) least = std::max(least, had);
+  // The set has inherited this majority from the log's earlier type.
+  if (2 * had > replicas && policy.copies > 0) least = std::min(least, had);
   if (policy.write_quorum > 0 && policy.write_quorum < replicas) least = policy.write_quorum;
   if (wanted.wish.write_quorum > 0 && wanted.wish.write_quorum < count)
     least = wanted.wish.write_quorum;

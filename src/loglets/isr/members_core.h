@@ -15,7 +15,8 @@ bool IsInSync(NodeId node, const on_nodes::Census& census);
 // lagged are taken only if they were wished, or to reach the minimum.
 //
 // The minimum is the policy's least copies, else its W if that is below N, else N - 1 and at least
-// one. kUnavailable: fewer nodes answer.
+// one. A lower minimum of the predecessor stays if it is a majority of N. kUnavailable: fewer nodes
+// answer.
 StatusOr<sequencer::Copies> ChooseMembers(const sequencer::Wanted& wanted,
                                           std::vector<NodeId> candidates,
                                           const on_nodes::Census& census);

@@ -14,6 +14,8 @@ class RoutedKind final : public sequencer::ServerKind {
              SequencerKindOptions options)
       : ServerKind(std::move(name), env, peers, std::move(options)), quorum_(quorum) {}
 
+  bool has_in_sync_set() const override { return quorum_ == Quorum::kAll; }
+
  private:
   // Nodes without the protocol count as unreachable. If the operator names such a node, or too few
   // others remain for a first segment, they stay, and LogServices::check_hosted refuses the result.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "loglets/on_nodes/read_order.h"
 #include "loglets/sequencer/seal_run.h"
 
 namespace vlog::loglets::sequencer {
@@ -10,15 +11,9 @@ namespace {
 
 Status Trimmed() { return absl::OutOfRangeError("the records were trimmed"); }
 
-// All servers, beginning with `first`; those that seem silent come last.
 std::vector<size_t> InTurnFrom(const LogletClient& client, size_t first) {
-  const std::vector<Replica>& replicas = client.params.replicas;
-  std::vector<size_t> order;
-  for (size_t i = 0; i < replicas.size(); ++i) order.push_back((first + i) % replicas.size());
-  std::stable_partition(order.begin(), order.end(), [&](size_t server) {
-    return !client.peers.SeemsSilent(replicas[server].node);
-  });
-  return order;
+  return on_nodes::ReadOrder(client.peers, client.params.replica_count(), first,
+                             [&client](size_t each) { return client.params.replicas[each].node; });
 }
 
 size_t NearestOr(const LogletClient& client, size_t server) {
@@ -128,6 +123,7 @@ std::shared_ptr<Subscription> SequencerLoglet::Subscribe(const Subscriber& subsc
       const std::shared_ptr<SequencerLoglet> self = weak.lock();
       if (self == nullptr) return;
       const std::vector<Replica>& replicas = self->client_->params.replicas;
+      self->guessed_ = false;
       for (size_t* server : {&self->watched_, &self->reads_from_}) {
         if (replicas[*server].node == node) *server = (*server + 1) % replicas.size();
       }
@@ -206,6 +202,7 @@ Task<StatusOr<ReadResult>> SequencerLoglet::ReadInTurn(ReadRequest request) {
   Offset next = request.to;
   Status silent = absl::UnavailableError("no log server answered");
   request.max_bytes = std::max<size_t>(request.max_bytes, 1);
+  if (std::exchange(guessed_, false)) reads_from_ = NearestOr(*client, reads_from_);
   // Other reads may move reads_from_ meanwhile.
   std::vector<size_t> turns = InTurnFrom(*client, reads_from_);
   for (size_t turn = 0; turn < turns.size(); ++turn) {

@@ -65,6 +65,7 @@ class SequencerLoglet : public Loglet, public std::enable_shared_from_this<Seque
   TailRound::Last last_round_;
   TailChecks checks_;
   size_t reads_from_ = 0;  // the log server that served the last read
+  bool guessed_ = true;    // reads_from_ was chosen before all distances were known
   on_nodes::ReadTimeout read_timeout_;
   size_t watched_ = 0;  // the one that tells of news
   bool watching_ = false;

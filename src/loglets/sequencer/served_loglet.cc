@@ -206,6 +206,8 @@ ServerAnswer ServedLoglet::Now(ServerWord word) const {
   } else {
     answer.word.clean_start = !context_->journal.crashed();
   }
+  const Duration pending = context_->journal.load().Stalled(context_->env.scheduler().Now());
+  if (pending > RoundTrip::kUsualLoad) answer.pending_write = pending;
   return answer;
 }
 

@@ -67,9 +67,11 @@ void TailCheckCore::Judge() {
   CommittedBounds bounds = BoundsOf(tails, params_.replica_count(), params_.write_quorum);
   // One restarted server may have acknowledged more than it says, like a silent one.
   size_t witnesses = tails.size() + params_.write_quorum - params_.replica_count();
-  if (params_.outvotes_one_disk() && !restarted_.empty() && witnesses > 1) {
-    bounds.possible = NthLargest(tails, witnesses - 1);
-  }
+  const bool doubts = params_.outvotes_one_disk() && !restarted_.empty();
+  if (doubts && witnesses > 1) bounds.possible = NthLargest(tails, witnesses - 1);
+  bounds.possible = std::min(bounds.possible, smallest_bound_);
+  // A bound that rests on a restarted server may be too low, which a further answer would show.
+  if (!doubts || witnesses > 1) smallest_bound_ = bounds.possible;
   if (bounds.proven >= bounds.possible) done_ = Answer{bounds.proven, false};
 }
 

@@ -5,6 +5,9 @@
 //   U = the (W-(N-m))-th largest durable tail  nothing at or above U can be
 //   C >= U: C is the answer. Else wait for the servers' notices: answers only grow.
 //
+// Every answer postdates the call, so each U of the round covers all earlier acknowledgements. The
+// round keeps the smallest, because under load C would never reach the newest.
+//
 // Rules: one sealed server ends the round (help to seal); the tail of a sealed server is never
 // proof (race 43); every answer is to a question of this round (race 44); the sequencer's
 // own committed tail is never mixed in. Past a bound somebody must reconfigure (race 10).
@@ -73,6 +76,7 @@ class TailCheckCore {
   std::vector<std::optional<Offset>> tails_;  // of unsealed servers, as told in this round
   std::set<size_t> restarted_;                // see ServerWord
   std::vector<bool> lost_;                    // other disks
+  Offset smallest_bound_ = kMaxOffset;        // U
   Instant deadline_;
   Instant resend_at_;
   std::optional<StatusOr<Answer>> done_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/round_trip.h"
 #include "loglets/sequencer/sequencer.pb.h"
 #include "rpc/frame.h"
 
@@ -237,6 +238,8 @@ rpc::Message Encode(const ServerAnswer& answer) {
     auto silence = std::chrono::duration_cast<std::chrono::milliseconds>(*answer.silence);
     out.set_silence_ms_plus_1(static_cast<uint64_t>(silence.count()) + 1);
   }
+  out.set_pending_write_ms(static_cast<uint32_t>(
+      std::min(answer.pending_write, RoundTrip::kHighestLoad) / std::chrono::milliseconds(1)));
   rpc::Payload payload;
   if (!answer.held.empty()) payload = Put(answer.held, out.mutable_batches());
   return rpc::Message(out.SerializeAsString(), std::move(payload));
@@ -252,6 +255,7 @@ StatusOr<ServerAnswer> DecodeServerAnswer(const std::string& header, const Bytes
   answer.word = GetWord(in);
   answer.word.code = static_cast<ServerCode>(in.code());
   answer.held = *std::move(held);
+  answer.pending_write = std::chrono::milliseconds(in.pending_write_ms());
   answer.word.restarted = in.silence_ms_plus_1() == 0;
   if (uint64_t silence = in.silence_ms_plus_1(); silence > 0) {
     answer.silence = std::chrono::milliseconds(std::min<uint64_t>(silence - 1, UINT32_MAX));

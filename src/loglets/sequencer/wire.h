@@ -92,6 +92,7 @@ struct ServerAnswer {
   ServerWord word;
   std::vector<PlacedBatch> held;    // see SealCore::OnSealReply()
   std::optional<Duration> silence;  // since it heard the sequencer; none: never
+  Duration pending_write{0};        // as Inventory's
 };
 rpc::Message Encode(const ServerAnswer& answer);
 StatusOr<ServerAnswer> DecodeServerAnswer(const std::string& header, const Bytes& payload);

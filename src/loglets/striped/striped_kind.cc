@@ -206,13 +206,14 @@ class StripedKind final : public LogletKind {
   }
 
   Task<bool> MustEndToTrim(LogletId id, std::string params, Duration age) override {
-    std::vector<NodeId> nodes = ServersOf(NeedsOf(params));
-    if (age < kTrimEndsAfter) {
-      on_nodes::Enough soon = [](const on_nodes::Census&) { return true; };
-      auto census = co_await part_kind_.AskNodes(nodes, std::move(soon));
-      auto is_full = [](const auto& each) { return each.second.full; };
-      if (!census.ok() || std::ranges::none_of(census->nodes, is_full)) co_return false;
-    }
+    on_nodes::Enough soon = [](const on_nodes::Census&) { return true; };
+    auto census = co_await part_kind_.AskNodes(ServersOf(NeedsOf(params)), std::move(soon));
+    auto is_full = [](const auto& each) { return each.second.full; };
+    if (!census.ok() || (age < kTrimEndsAfter && std::ranges::none_of(census->nodes, is_full)))
+      co_return false;
+    // The trim must not wait for a frozen node.
+    std::vector<NodeId> nodes;
+    for (const auto& [node, answer] : census->nodes) nodes.push_back(node);
     auto held = co_await Survey(std::move(id), std::move(params), std::move(nodes));
     std::erase_if(held, [](const Inventory& each) { return each.part == 0; });
     co_return HighestTail(held) > Offset();

@@ -153,7 +153,9 @@ class RecordedOutlet final : public Outlet {
   Task<StatusOr<Lsn>> Read() override {
     const uint64_t call =
         to_.history == nullptr ? 0 : to_.history->Invoke(to_.log, checker::Op::kTail, "");
+    virtuallog::RecordDone watch = to_.watch_read ? to_.watch_read() : nullptr;
     StatusOr<Lsn> tail = co_await inner_->Read();
+    if (watch) watch(tail);
     End(checker::Op::kTail, call, tail);
     co_return tail;
   }

@@ -47,6 +47,8 @@ struct Recording {
   std::string handle = {};
   // Optional. It is called at the start of each append, and its result at the end.
   std::function<virtuallog::RecordDone()> watch = {};
+  // The same for each read.
+  std::function<virtuallog::RecordDone()> watch_read = {};
 };
 std::unique_ptr<Outlet> Recorded(std::unique_ptr<Outlet> outlet, Recording recording);
 

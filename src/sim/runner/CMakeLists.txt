@@ -1,7 +1,7 @@
 # Runs scenario files and the built-in simulations.
 vlog_library(lab
   SOURCES actions.cc admin_commands.cc availability.cc rest_watch.cc swap_rule.cc
-          client_work.cc clients.cc coverage.cc disk_copies.cc embedded_sim.cc expectations.cc
+          cells.cc client_work.cc clients.cc coverage.cc disk_copies.cc embedded_sim.cc enumeration.cc expectations.cc
           experiment.cc experiment_end.cc experiment_judge.cc experiment_lasting.cc
           faults.cc faults_disks.cc hardware.cc
           lasting_faults.cc leader.cc lifecycle.cc

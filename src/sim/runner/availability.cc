@@ -3,9 +3,7 @@
 #include <variant>
 
 #include "client/cluster_view.h"
-#include "sim/runner/clients.h"
 #include "sim/runner/faults.h"
-#include "sim/runner/observations.h"
 #include "sim/runner/play_result.h"
 
 namespace vlog::testing {
@@ -32,27 +30,15 @@ Duration TransferTime(const scenario::Scenario& scenario) {
 
 }  // namespace
 
-bool MayServe(const scenario::Scenario& scenario, Clients& clients, Faults& faults,
-              const Observations& seen) {
-  uint32_t waiting = 0;
-  for (uint32_t writer = 1; writer <= scenario.write.writers && waiting == 0; ++writer) {
-    bool runs = clients.IsUp(writer) && !faults.IsFrozen(clients.LifeOf(writer));
-    runs = runs && !faults.IsCutOff(clients.HostOf(writer));
-    if (runs && seen.HasOpenAppends(clients.HostOf(writer))) waiting = writer;
-  }
-  if (waiting == 0 || seen.segments().empty()) return false;
-  const virtuallog::Proposal& open = seen.segments().rbegin()->second.segment.made;
-  StatusOr<loglets::LogletKind*> kind = clients.FactoryOf(waiting).KindOf(open);
-  if (!kind.ok()) return false;
-  loglets::Needs needs = (*kind)->NeedsOf(open.params);
+bool HasWellReplicas(const Faults& faults, const loglets::Needs& needs,
+                     loglets::Operation operation) {
   // A type without quorums needs all of its nodes.
-  bool replicated = !needs.some_of.empty();
-  std::vector<NodeId> replicas = client::NodesOf(replicated ? needs.some_of : needs.all_of);
-  if (!replicated) return !replicas.empty() && faults.HasSoundQuorum(replicas, replicas.size());
-  return std::ranges::all_of(needs.groups(), [&faults](const loglets::Needs& group) {
-    size_t least = std::max({group.least, group.acknowledging(), group.to_seal});
-    if (group.min_in_sync > 0) least = group.min_in_sync;
-    return faults.HasSoundQuorum(client::NodesOf(group.some_of), least);
+  if (needs.some_of.empty()) {
+    return !needs.all_of.empty() &&
+           faults.HasSoundQuorum(client::NodesOf(needs.all_of), needs.all_of.size());
+  }
+  return std::ranges::all_of(GroupsNeeded(needs, operation), [&](const loglets::Needs& group) {
+    return faults.HasSoundQuorum(client::NodesOf(group.some_of), ReplicasNeeded(group, operation));
   });
 }
 
@@ -67,6 +53,9 @@ Availability::Availability(const scenario::Scenario& scenario)
 }
 
 void Availability::Look(const Sample& sample, RunReport* report) {
+  interval_ = sample.at - std::exchange(looked_at_, sample.at);
+  if (sample.changed_at >= Duration(0))
+    unsettled_until_ = std::max(unsettled_until_, sample.changed_at + stall_limit_);
   if (sample.faulty) excused_until_ = sample.at + stall_limit_;
   if (!sample.may_serve || sample.acked != acked_) moved_at_ = sample.at;
   acked_ = sample.acked;
@@ -75,12 +64,35 @@ void Availability::Look(const Sample& sample, RunReport* report) {
                           Milliseconds(stall_limit_) + ", from " + Milliseconds(moved_at_) + " on");
 }
 
+void Availability::LookAtCalls(const std::string& host, CallType type, CallTally* calls,
+                               const std::function<bool()>& may_serve, RunReport* report) const {
+  const Status failure = std::exchange(calls->failure, absl::OkStatus());
+  const auto call = [&] {
+    return absl::StrCat(kCallNames.at(static_cast<size_t>(type)), " of ", host);
+  };
+  if (!failure.ok() && looked_at_ > unsettled_until_ && may_serve()) {
+    report->Fail(kRule, absl::StrCat(call(), " failed at ", Milliseconds(looked_at_),
+                                     " although its replicas were well: ", Message(failure)));
+  }
+  if (std::exchange(calls->served, false)) {
+    calls->waited = Duration(0);
+  } else if (calls->open > 0) {
+    calls->waited = may_serve() ? calls->waited + interval_ : Duration(0);
+  }
+  if (calls->waited <= stall_limit_) return;
+  report->Fail(kRule,
+               absl::StrCat(call(), " was not served for ", Milliseconds(stall_limit_), " up to ",
+                            Milliseconds(looked_at_), ", although its replicas were well"));
+}
+
 void Availability::OnEvent(Duration at, const scenario::Event& event) {
   bool harmless = std::holds_alternative<scenario::Swap>(event) ||
                   std::holds_alternative<scenario::Phase>(event) ||
                   std::holds_alternative<scenario::End>(event) ||
                   std::holds_alternative<scenario::Heal>(event);
   if (!harmless) excused_until_ = at + stall_limit_;
+  if (!harmless && !std::holds_alternative<scenario::Trim>(event))
+    unsettled_until_ = at + stall_limit_;
 }
 
 bool Availability::AllAreFit(Duration at) const {

@@ -32,6 +32,7 @@ ClientWork::ClientWork(const scenario::Scenario& scenario, LabClient& client,
       history_(history),
       seen_(seen),
       life_(absl::StrCat(client.env().ProcessName(), ".", life)),
+      acked_end_(seen.AckedEndOf(name_)),
       tasks_(client.env().scheduler()) {
   if (!scenario.Measures()) tasks_.Spawn(LookOften());
 }
@@ -52,9 +53,23 @@ measure::Recording ClientWork::RecordingOfWrites() {
     if (log_.deleted()) return nullptr;
     return [this, number = seen_.OnAppend(client_.env().ProcessName())](const StatusOr<Lsn>& at) {
       seen_.OnAppended(number, at);
+      if (at.ok()) acked_end_ = std::max(acked_end_, *at + 1);
     };
   };
-  return {has_machine() ? nullptr : &history_, name_, life_, watch};
+  auto watch_read = [this]() -> virtuallog::RecordDone {
+    ++CallsOf(CallType::kRead).open;
+    return [this](const StatusOr<Lsn>& tail) { CallsOf(CallType::kRead).End(tail.status()); };
+  };
+  return {has_machine() ? nullptr : &history_, name_, life_, watch, watch_read};
+}
+
+CallTally& ClientWork::Sample(CallType type) {
+  CallTally& calls = CallsOf(type);
+  if (type == CallType::kDelivery && follower_ != nullptr) {
+    calls.open = position() < acked_end_ ? 1 : 0;
+    calls.served = std::exchange(sampled_position_, position()) != position();
+  }
+  return calls;
 }
 
 Task<void> ClientWork::WriteAll(measure::LoadOptions options, const measure::Schedule* schedule) {
@@ -105,7 +120,9 @@ Task<void> ClientWork::LookOften() {
 
 Task<void> ClientWork::LookAtTail(std::string handle) {
   uint64_t id = history_.Invoke(name_, Op::kTail, handle);
+  ++CallsOf(CallType::kTailCheck).open;
   StatusOr<Lsn> tail = co_await log_.CheckTail();
+  CallsOf(CallType::kTailCheck).End(tail.status());
   if (tail.ok()) {
     history_.Ok(name_, Op::kTail, id, *tail);
     seen_tail_ = *tail;
@@ -122,7 +139,9 @@ Task<void> ClientWork::TrimOnce(Lsn most) {
   to = std::min(to, most);
   uint64_t id = history_.InvokeTrim(name_, handle, to);
   const std::shared_ptr<measure::TimedCall> call = seen_.Time(scenario::Operation::kTrim);
+  ++CallsOf(CallType::kTrim).open;
   StatusOr<Lsn> point = co_await log_.Trim(to);
+  CallsOf(CallType::kTrim).End(point.status());
   call->End(point.ok());
   if (point.ok()) {
     history_.Ok(name_, Op::kTrim, id, *point);

@@ -9,6 +9,7 @@
 #include "async/task_group.h"
 #include "sim/measure/follower.h"
 #include "sim/measure/load.h"
+#include "sim/runner/call_tally.h"
 #include "sim/runner/observations.h"
 #include "sim/world/lab_client.h"
 
@@ -41,8 +42,14 @@ class ClientWork {
   bool ready() const { return load_ != nullptr || follower_ != nullptr; }
   // When an operation last succeeded.
   Instant served_at() const { return load_ != nullptr ? load_->served_at() : read_at_; }
+  const virtuallog::SharedLog& log() const { return log_; }
+  // Of a reader.
+  Lsn position() const { return follower_ == nullptr ? Lsn() : follower_->position(); }
+  // For the judge. A delivery is open while an acknowledged record is ahead of the reader.
+  CallTally& Sample(CallType type);
 
  private:
+  CallTally& CallsOf(CallType type) { return calls_.at(static_cast<size_t>(type)); }
   measure::Recording RecordingOfWrites();
   Task<void> WriteAll(measure::LoadOptions options, const measure::Schedule* schedule);
   Task<void> ReadAll(Lsn* position);
@@ -64,6 +71,9 @@ class ClientWork {
   Observations& seen_;
   const std::string life_;
   Instant read_at_;
+  Lsn& acked_end_;
+  std::array<CallTally, kCallNames.size()> calls_;
+  Lsn sampled_position_;
   Lsn seen_tail_;
   uint64_t trims_ = 0;
   measure::Schedule slow_;

@@ -43,6 +43,8 @@ class Clients {
   const loglets::LogletFactory& FactoryOf(uint32_t number) const {
     return all_.at(number - 1).client->factory();
   }
+  // Of a writer or reader that has its log open; otherwise null.
+  ClientWork* WorkOf(uint32_t number) const { return all_.at(number - 1).work.get(); }
   // 0: no client has this host.
   uint32_t NumberOf(const std::string& host) const;
   env::LifeId LifeOf(uint32_t number) const { return all_.at(number - 1).client->env().life(); }

@@ -240,6 +240,7 @@ void Experiment::Play() {
   seen_.Start(scenario_);
   if (!seen_.segments().empty()) {
     const loglets::Needs needs = roles_.NeedsOf(seen_.segments().rbegin()->second.segment);
+    if (options_.started) options_.started(needs);
     replication_ = {scenario_.nodes,
                     static_cast<uint32_t>(client::NodesWithCopies(needs.groups()[0]).size()),
                     static_cast<uint32_t>(needs.groups()[0].acknowledging())};

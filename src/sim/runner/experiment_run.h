@@ -62,6 +62,12 @@ class Experiment {
   Actions NewActions();
   void Play();
   void JudgeAvailability();
+  // Whether it runs and reaches all nodes.
+  bool IsClientWell(uint32_t number);
+  // Whether a writer waits, and the nodes that its appends need are well.
+  bool MayAppend();
+  bool MayServe(CallType type, const virtuallog::Chain& chain, Lsn position);
+  void JudgeCalls();
   void JudgeProtocolErrors();
   // How things stood when a swap was due.
   struct SwapStart {

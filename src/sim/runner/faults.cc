@@ -40,7 +40,11 @@ void Faults::CopyDisks(const std::vector<scenario::TimedEvent>& events) {
 Instant Faults::EndOf(Instant now, Lasts lasts) { return lasts ? now + *lasts : Instant::Max(); }
 
 void Faults::UndoAt(Instant when, std::function<void()> undo) {
-  undos_.push_back({when, std::move(undo)});
+  changed_at_ = world_.now();
+  undos_.push_back({when, [this, undo = std::move(undo)] {
+                      changed_at_ = world_.now();
+                      undo();
+                    }});
   // So that the world stops at this moment and not at the next one that matters to somebody.
   if (when != Instant::Max()) world_.StartTimer(life_, when, [] {});
 }

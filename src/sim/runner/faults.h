@@ -68,6 +68,8 @@ class Faults {
   void Turn();
   // Whether anything has yet to be undone, or a disk was harmed.
   bool any() const { return !undos_.empty() || !bad_disks_.empty(); }
+  // When a fault last began or ended.
+  Instant changed_at() const { return changed_at_; }
   // Whether a client is cut off from any node.
   bool IsCutOff(const std::string& host) const {
     return std::ranges::any_of(client_cuts_, [&host](const auto& each) {
@@ -132,6 +134,7 @@ class Faults {
   std::map<uint64_t, std::unique_ptr<env::SimDiskImage>> real_disks_;  // while an old one is in
   std::vector<Trouble> troubles_;
   uint64_t turns_ = 0;
+  Instant changed_at_;
   Status violation_;
 };
 

@@ -1,5 +1,7 @@
 #include "sim/runner/lasting_faults.h"
 
+#include "loglets/quorums.h"
+
 namespace vlog::testing {
 
 LastingFaults::LastingFaults(const scenario::Scenario& scenario, uint64_t leader,
@@ -79,9 +81,9 @@ bool LastingFaults::Spares(const loglets::Needs& needs, bool open) const {
     }
     if (!replicated) return healed == group.all_of.size();
     if (open && majority_.size() < group.promised()) return false;
+    const size_t to_seal = ReplicasNeeded(group, loglets::Operation::kSeal);
     return unreadable < group.acknowledging() &&
-           (!open || healed >= (group.to_seal > 0 && group.first_leader == NodeId() ? group.to_seal
-                                                                                    : group.least));
+           (!open || healed >= (to_seal > 0 ? to_seal : group.least));
   });
 }
 

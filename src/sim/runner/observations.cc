@@ -54,6 +54,7 @@ void Observations::OnAppended(uint64_t number, const StatusOr<Lsn>& result) {
     return;
   }
   append.at = *result;
+  acked_sent_at_ = std::max(acked_sent_at_, append.sent);
   if (started_) ++acked_;
 }
 

@@ -66,6 +66,10 @@ class Observations {
   void OnChain(Version version, const virtuallog::Chain& chain);
 
   uint64_t acked() const { return acked_; }
+  // When the newest acknowledged append was sent.
+  Instant acked_sent_at() const { return acked_sent_at_; }
+  // Above the writers' acknowledged records in the log that has this name in the history.
+  Lsn& AckedEndOf(const std::string& log) { return acked_ends_[log]; }
   uint64_t stale_reads() const { return stale_reads_; }
   // Its events are numbered as events().
   measure::Meter& meter() { return meter_; }
@@ -92,6 +96,8 @@ class Observations {
   bool started_ = false;
   Instant end_ = Instant::Max();
   uint64_t acked_ = 0;
+  Instant acked_sent_at_;
+  std::map<std::string, Lsn> acked_ends_;
   uint64_t failed_ = 0;
   Status last_failure_;
   uint64_t stale_reads_ = 0;

@@ -3,14 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/scenario/parse.h"
-#include "sim/trace/placement.h"
+#include "sim/measure/swap_event.h"
 
 namespace vlog::testing {
 namespace {
-
-// A monitor may be first: its choice stands, and the swap starts from there.
-constexpr int kAttempts = 5;
 
 // The first failure of any of them.
 Task<Status> JoinSwaps(env::Env* env, Task<Status> own, std::vector<Outcome<Status>> others) {
@@ -42,19 +38,8 @@ void Operators::Add() {
 
 Task<Status> Operators::Run(virtuallog::SharedLog* log, scenario::Swap swap,
                             std::shared_ptr<virtuallog::ReconfigureTimes> times) {
-  Status done;
-  for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    virtuallog::ReconfigureRequest request;
-    request.kind = swap.kinds.front();
-    request.placement = trace::PlacementOf(swap.place);
-    request.policy = trace::PolicyOf(swap.place, request.kind, log->known_chain()->policy());
-    request.reason = scenario::Print(scenario::Event(swap));
-    request.times = times.get();
-    request.allow_fewer_copies = true;  // the experiment asks for this swap
-    done = co_await log->Reconfigure(std::move(request));
-    if (!absl::IsAborted(done)) break;
-  }
-  co_return done;
+  measure::SwapEvent event{std::move(swap), "", times.get()};
+  co_return co_await measure::RunSwap(log, std::move(event));
 }
 
 Task<Status> Operators::RunOn(LabClient* client, std::string log, scenario::Swap swap) {

@@ -2,6 +2,7 @@
 #ifndef VLOG_SIM_RUNNER_RUN_OPTIONS_H_
 #define VLOG_SIM_RUNNER_RUN_OPTIONS_H_
 
+#include <functional>
 #include <string>
 
 #include "sim/runner/lab_kinds.h"
@@ -14,6 +15,8 @@ struct RunOptions {
   bool trace = false;
   std::string title;    // of the trace
   bool traffic = true;  // counts requests, resent bytes and queued bytes
+  // Optional. It gets what the first segment of the log needs.
+  std::function<void(const loglets::Needs&)> started = {};
 };
 
 }  // namespace vlog::testing

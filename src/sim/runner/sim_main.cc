@@ -9,6 +9,7 @@
 #include "env/real/child_runs.h"
 #include "registry/registry.h"
 #include "sim/runner/arguments.h"
+#include "sim/runner/enumeration.h"
 #include "sim/runner/play.h"
 #include "sim/runner/sim.h"
 
@@ -37,6 +38,8 @@ struct LabArguments {
   bool list = false;
   bool trace = false;
   std::string scenario;
+  bool enumerate = false;
+  std::vector<uint32_t> nodes = {3, 4, 5};
 };
 
 void AddSeedArguments(CLI::App& app, LabArguments* arguments) {
@@ -55,6 +58,16 @@ void AddSeedArguments(CLI::App& app, LabArguments* arguments) {
   app.add_option("--scenario", arguments->scenario,
                  "Without FILE: run only this built-in simulation, with brief output");
   app.add_flag("--list", arguments->list, "List the built-in simulations");
+  CLI::Option* enumerate =
+      app.add_flag("--enumerate", arguments->enumerate,
+                   "Check that every operation ends in time, for each loglet type and quorum,\n"
+                   "while the tolerated nodes are dead, frozen or distant")
+          ->excludes("FILE");
+  app.add_option("--nodes", arguments->nodes,
+                 "With --enumerate: the cluster sizes (default: 3,4,5)")
+      ->delimiter(',')
+      ->check(CLI::Range(3, 7))
+      ->needs(enumerate);
 }
 
 void AddArguments(CLI::App& app, LabArguments* arguments) {
@@ -136,6 +149,13 @@ void WarnOfUnusedFlags(const CLI::App& app, const LabArguments& lab) {
   for (const CLI::Option* option : app.get_options())
     unused(lab.list && option->get_name() != "--list", {option->get_name()}, "with --list");
   if (lab.list) return;
+  for (const CLI::Option* option : app.get_options()) {
+    const std::string flag = option->get_name();
+    const bool applies = flag == "--enumerate" || flag == "--nodes" || flag == "--jobs" ||
+                         flag == "--loglet" || flag.starts_with("--allow-");
+    unused(lab.enumerate && !applies, {flag}, "with --enumerate");
+  }
+  if (lab.enumerate) return;
   const bool files = !lab.play.files.empty();
   const bool range = lab.seeds.find("..") != std::string::npos && !lab.seeds.starts_with("1..");
   const auto built_in = [](const std::string& name) { return FindSimScenario(name) != nullptr; };
@@ -157,6 +177,7 @@ StatusOr<int> RunArguments(const CLI::App& app, LabArguments lab, LabKinds kinds
       std::printf("%-14s %s\n", scenario.name.c_str(), scenario.about.c_str());
     return 0;
   }
+  if (lab.enumerate) return Enumerate(kinds, lab.nodes, lab.play.jobs);
   if (lab.seed != 0) lab.seeds = absl::StrCat(lab.seed, "..", lab.seed);
   StatusOr<PlayOptions> play = ReadArguments(lab);
   VLOG_RETURN_IF_ERROR(play);
@@ -199,7 +220,7 @@ int RunSimProgram(CLI::App& app, int argc, char** argv, LabKinds kinds) {
   AddArguments(app, &lab);
   app.add_option("--loglet", kinds.loglet,
                  "Start each log on this loglet type, and make every other swap\n"
-                 "return to it")
+                 "return to it; with --enumerate, check only this type")
       ->check(CLI::IsMember(server::NamesOf(kinds.hosted())));
   app.add_flag("--allow-stalls", kinds.allow_stalls,
                "Do not fail a run in which a registered protocol stalls without a fault");

@@ -29,6 +29,7 @@ struct Arguments {
   std::vector<scenario::Expectation> expect;
   std::vector<std::string> beside;  // peers that get the same load
   std::string floor;                // serve the bare floor here, and nothing else; "": no
+  std::string swap;                 // carry out this event on --log, and nothing else; "": no
   std::string json;                 // file; "": none
   std::string report;               // file; "": none
   std::string csv;                  // these two are files with the figures of all runs; "": none

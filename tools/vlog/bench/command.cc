@@ -5,10 +5,12 @@
 
 #include "env/real/process_stats.h"
 #include "env/real/text_file.h"
+#include "sim/measure/swap_event.h"
 #include "sim/measure/tables.h"
 #include "sim/scenario/parse.h"
 #include "vlog/bench/beside/floor_server.h"
 #include "vlog/bench/beside/processes.h"
+#include "vlog/bench/director.h"
 #include "vlog/bench/one_run.h"
 #include "vlog/bench/plan_file.h"
 #include "vlog/bench/result_json.h"
@@ -167,6 +169,17 @@ Status CheckWhere(const GlobalArguments& arguments) {
   return absl::InvalidArgumentError("'vlog bench' creates its own log: leave out --log");
 }
 
+Task<int> RunOneSwap(Shell& shell, std::string text) {
+  const StatusOr<scenario::TimedEvent> timed = scenario::ParseTimedEvent(text);
+  const auto* swap = timed.ok() ? std::get_if<scenario::Swap>(&timed->event) : nullptr;
+  if (swap == nullptr) co_return Fail(absl::InvalidArgumentError("--run-swap needs a swap event"));
+  const StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kWrite);
+  if (!log.ok()) co_return Fail(log.status());
+  measure::SwapEvent event{*swap, Means().reason};
+  const Status done = co_await measure::RunSwap(*log, std::move(event));
+  co_return done.ok() ? kDone : Fail(done);
+}
+
 }  // namespace
 }  // namespace vlog::cli::bench
 
@@ -174,6 +187,7 @@ namespace vlog::cli {
 
 int RunBench(Shell& shell, bench::Arguments arguments) {
   if (!arguments.floor.empty()) return Fail(bench::beside::ServeFloor(arguments.floor));
+  if (!arguments.swap.empty()) return shell.Run(bench::RunOneSwap(shell, arguments.swap));
   env::RaiseOpenFileLimit();  // each reader may have connections of its own
   if (shell.arguments().words == std::vector<std::string>{"bench"}) {
     arguments.report = bench::kUsualReport;

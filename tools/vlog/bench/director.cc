@@ -3,14 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/measure/swap_event.h"
 #include "sim/scenario/parse.h"
-#include "sim/trace/placement.h"
 #include "vlog/bench/segment_facts.h"
 
 namespace vlog::cli::bench {
 namespace {
 
-constexpr int kSwapAttempts = 5;
 constexpr size_t kMostCalls = 64;
 // After the end of the run and the healing.
 constexpr Duration kLastProcedures = std::chrono::minutes(1);
@@ -155,14 +154,9 @@ Task<void> Director::Perform(Action action, DoneEvent event) {
 Task<void> Director::Swap(scenario::Swap swap, DoneEvent event) {
   event.measured = meter_->BeginEvent(PauseFinder::Until::kNextAck, event.at);
   measure::TimedCall call = Time(Operation::kSwap, event.planned.due);
-  Status done;
-  for (int attempt = 0; attempt < kSwapAttempts;) {
-    const SegmentIndex before = log_.known_chain()->last().index;
-    done = co_await SwapOnce(swap, &event);
-    // A monitor or another swap was first: its choice stands, and the swap starts from there.
-    if (!absl::IsAborted(done) || stopped_at_ != Instant::Max()) break;
-    if (log_.known_chain()->last().index == before) ++attempt;
-  }
+  Task<Status> swapping = kills_operators_ ? SwapInChild(swap, &event) : SwapHere(swap, &event);
+  Status done = co_await std::move(swapping);
+  if (done.ok()) event.segment = log_.known_chain()->last().index;
   Instant now = scheduler_.Now();
   event.call = now - event.planned.due;
   if (!absl::IsCancelled(done)) call.End(done.ok());
@@ -175,26 +169,20 @@ Task<void> Director::Swap(scenario::Swap swap, DoneEvent event) {
   End(std::move(event), done);
 }
 
-Task<Status> Director::SwapOnce(scenario::Swap swap, DoneEvent* event) {
+Task<Status> Director::SwapHere(scenario::Swap swap, DoneEvent* event) {
+  auto attempt = [this, event](const virtuallog::Segment& last) {
+    event->from = last.made.kind;
+    return stopped_at_ == Instant::Max();
+  };
+  return measure::RunSwap(&log_, {std::move(swap), means_.reason, &event->times, attempt});
+}
+
+Task<Status> Director::SwapInChild(scenario::Swap swap, DoneEvent* event) {
   event->from = log_.known_chain()->last().made.kind;
-  if (kills_operators_) {
-    event->times.Began(scheduler_.Now());
-    Status done = co_await means_.commands->Swap(swap);
-    event->times.Written(scheduler_.Now());
-    auto chain = co_await log_.ReadChain();
-    if (done.ok() && chain.ok()) event->segment = (*chain)->last().index;
-    co_return done;
-  }
-  virtuallog::ReconfigureRequest request;
-  request.kind = event->to;
-  request.placement = trace::PlacementOf(swap.place);
-  request.policy = trace::PolicyOf(swap.place, request.kind, log_.known_chain()->policy());
-  request.reason = means_.reason + scenario::Print(scenario::Event(swap));
-  request.allow_fewer_copies = true;  // the experiment asks for this swap
-  request.replaces = log_.known_chain()->last().index;
-  request.times = &event->times;
-  Status done = co_await log_.Reconfigure(std::move(request));
-  if (done.ok()) event->segment = log_.known_chain()->last().index;
+  event->times.Began(scheduler_.Now());
+  Status done = co_await means_.commands->Swap(std::move(swap));
+  event->times.Written(scheduler_.Now());
+  (void)co_await log_.ReadChain();
   co_return done;
 }
 

@@ -63,7 +63,8 @@ class Director {
   DoneEvent Due(const Action& action, Instant due);
   Task<void> Perform(Action action, DoneEvent event);
   Task<void> Swap(scenario::Swap swap, DoneEvent event);
-  Task<Status> SwapOnce(scenario::Swap swap, DoneEvent* event);
+  Task<Status> SwapHere(scenario::Swap swap, DoneEvent* event);
+  Task<Status> SwapInChild(scenario::Swap swap, DoneEvent* event);
   Task<void> Trim(DoneEvent event);
   Task<void> RunProcedure(scenario::Admin admin, DoneEvent event, bool repeats);
   Task<void> Undrain(NodeId node);

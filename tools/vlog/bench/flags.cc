@@ -129,6 +129,8 @@ void AddPeers(CLI::App* bench, bench::Arguments* arguments) {
       ->allow_extra_args(false);
   // For the floor's own processes.
   bench->add_option("--serve-floor", arguments->floor)->group("");
+  // For a swap whose process may be killed.
+  bench->add_option("--run-swap", arguments->swap)->group("");
 }
 
 }  // namespace

@@ -2,10 +2,9 @@
 
 #include <filesystem>
 
-#include "absl/strings/str_join.h"
+#include "absl/strings/str_cat.h"
 #include "local_cluster/child_process.h"
 #include "sim/scenario/parse.h"
-#include "sim/trace/placement.h"
 #include "vlog/exit_code.h"
 
 namespace vlog::cli::bench {
@@ -17,21 +16,8 @@ constexpr Duration kExitPoll = std::chrono::milliseconds(1);
 }  // namespace
 
 Task<Status> Operator::Swap(scenario::Swap swap) {
-  std::vector<std::string> words = {"--log", log_, "reconfigure", "--to", swap.kinds.front()};
-  auto add = [&words](bool given, const char* flag, std::string value) {
-    if (given) words.insert(words.end(), {flag, std::move(value)});
-  };
-  auto number = [](std::string* out, NodeId node) { absl::StrAppend(out, node.value()); };
-  add(true, "--reason", "bench: " + scenario::Print(scenario::Event(swap)));
-  add(!swap.place.on.empty(), "--nodes", absl::StrJoin(swap.place.on, ",", number));
-  add(swap.place.led_by != NodeId(), "--sequencer", absl::StrCat(swap.place.led_by.value()));
-  const scenario::Place& place = swap.place;
-  std::string options = trace::PlacementOf(place).options;
-  add(place.replicas > 0, "--replication", absl::StrCat(place.write_quorum, "/", place.replicas));
-  add(place.least_copies > 0, "--least-copies", absl::StrCat(place.least_copies));
-  add(!options.empty(), "--roles", options);
-  add(place.strict_zones, "--zones", "strict");
-  if (place.replicas > 0) words.emplace_back("--allow-fewer-copies");
+  const scenario::TimedEvent event{scenario::At(), std::move(swap)};
+  std::vector<std::string> words = {"--log", log_, "bench", "--run-swap", scenario::Print(event)};
   return Run("", std::move(words), [this, kills = kills_] { return kills != kills_; });
 }
 
