@@ -33,6 +33,11 @@ size_t ReplicasNeeded(const Needs& group, Operation operation) {
   return std::max(ReplicasNeeded(group, Operation::kAppend), group.to_seal);
 }
 
+size_t DefaultMembers(const Policy& policy, size_t min_in_sync) {
+  const bool named = policy.write_quorum > 0 || policy.least_copies > 0;
+  return !named && min_in_sync == kMostDefaultCopies / 2 + 1 ? kMostDefaultCopies : kUsualCopies;
+}
+
 std::span<const Needs> GroupsNeeded(const Needs& needs, Operation operation) {
   // The first part orders the records, so it alone decides where they begin and end.
   const bool all = operation == Operation::kAppend || operation == Operation::kRead;

@@ -11,6 +11,7 @@
 
 #include "base/status.h"
 #include "loglets/copies.h"
+#include "loglets/placement.h"
 
 namespace vlog::loglets {
 
@@ -29,6 +30,10 @@ size_t ReplicasNeeded(const Needs& group, Operation operation);
 
 // The groups of `needs` that the operation involves.
 std::span<const Needs> GroupsNeeded(const Needs& needs, Operation operation);
+
+// How many members an in-sync set with this minimum grows to if its policy names no number. A
+// minimum of 3 is the majority of the five replicas that a log has by default.
+size_t DefaultMembers(const Policy& policy, size_t min_in_sync);
 
 using IsAvailable = std::function<bool(const NodeLife&)>;
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "loglets/choose_nodes.h"
+#include "loglets/quorums.h"
 #include "virtuallog/inventory_core.h"
 
 namespace vlog::virtuallog {
@@ -250,7 +251,8 @@ Target TargetOf(const loglets::Policy& policy, const loglets::Needs& active) {
     target.first_step = std::max(quorum, std::min(target.replicas, 2 * quorum - 2));
   }
   if (policy.copies > 0) return target;
-  target.replicas = std::max(target.replicas, active.replica_count());
+  target.replicas =
+      std::max(loglets::DefaultMembers(policy, active.min_in_sync), active.replica_count());
   bool majority = policy.write_quorum == 0 && policy.options.empty() && active.min_in_sync == 0;
   if (majority && active.acknowledging() > 0) {
     target.replicas = std::max(target.replicas, 2 * active.acknowledging() - 1);

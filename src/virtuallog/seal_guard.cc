@@ -9,6 +9,8 @@
 namespace vlog::virtuallog {
 namespace {
 
+constexpr Duration kHungAfter = std::chrono::seconds(5);
+
 // The replicas' answers. Those that come after the verdict find it still here.
 struct SealPoll {
   explicit SealPoll(async::Scheduler& scheduler) : answered(scheduler) {}
@@ -21,13 +23,14 @@ struct SealPoll {
 // slow disk from a hung one, which would never store the seal.
 Task<void> AskWhetherItCanSeal(LogContext* context, loglets::LogletKind* kind, Segment last,
                                NodeId node, std::shared_ptr<SealPoll> poll) {
-  constexpr Duration kHungAfter = std::chrono::seconds(5);
   bool can_seal = false;
   for (Duration pending(0); !can_seal && !poll->over && !context->closing();) {
     std::vector<NodeId> nodes(1, node);
     const std::vector<loglets::Inventory> found =
         co_await kind->Survey(context->IdOf(last), last.made.params, std::move(nodes));
-    const auto own = std::ranges::find(found, size_t{0}, &loglets::Inventory::part);
+    const auto own = std::ranges::find_if(found, [node](const loglets::Inventory& each) {
+      return each.node == node && each.part == 0;
+    });
     can_seal = own == found.end();
     if (can_seal || own->state == loglets::Inventory::State::kSilent ||
         own->state == loglets::Inventory::State::kLost || own->pending_write >= kHungAfter)
@@ -59,12 +62,14 @@ Task<Status> CheckSealCanFinish(LogContext* context, Segment last) {
   const loglets::IsAvailable confirmed = [&poll](const loglets::NodeLife& life) {
     return poll->can_seal.contains(life.node) && poll->can_seal.at(life.node);
   };
+  const Instant deadline =
+      context->env().scheduler().Now() + context->round_trip().Operation(2 * kHungAfter);
   Status waited;
   while (waited.ok() && !CheckCanSeal(needs, confirmed).ok() &&
          poll->can_seal.size() < group.some_of.size())
-    waited = co_await poll->answered.Wait();
+    waited = co_await poll->answered.Wait(deadline);
   poll->over = true;
-  VLOG_CO_RETURN_IF_ERROR(waited);
+  if (!waited.ok() && !absl::IsDeadlineExceeded(waited)) co_return waited;
   co_return CheckCanSeal(needs, confirmed);
 }
 

@@ -23,7 +23,9 @@ Status CheckKeepsQuorum(const loglets::Needs& before, const loglets::Needs& afte
   if (acknowledging >= had || after.some_of.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
       "records would be on ", acknowledging < after.acknowledging() ? "as few as " : "",
-      acknowledging, " nodes when they are acknowledged, instead of the current ", had));
+      acknowledging, acknowledging == 1 ? " node" : " nodes",
+      " when they are acknowledged, instead of the current ", had,
+      had > before.promised() ? " (a majority of the in-sync set)" : ""));
 }
 
 Status CheckSwap(const loglets::LogletFactory& factory, const ReconfigureRequest& request,

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "loglets/quorums.h"
 #include "virtuallog/reconciler_core.h"
 
 namespace vlog::virtuallog {
@@ -43,13 +44,14 @@ size_t CountToKeep(const Predecessor& before, bool pools, const loglets::Propose
 size_t QuorumToKeep(const Predecessor& before, const loglets::LogletKind& kind,
                     const loglets::ProposeRequest& request) {
   const loglets::Policy& policy = request.policy;
-  if (policy.copies == 0 || policy.kind == request.previous_kind ||
-      HasRoles(kind.pools_nodes(), request))
+  const bool named = !kind.pools_nodes() && !request.wish.nodes.empty();
+  const size_t count = named ? request.wish.nodes.size() : policy.copies;
+  if (count == 0 || policy.kind == request.previous_kind || HasRoles(kind.pools_nodes(), request))
     return 0;
-  const size_t majority = policy.copies / 2 + 1;
+  const size_t majority = count / 2 + 1;
   if (!kind.has_in_sync_set()) return before.needs.min_in_sync > 0 ? majority : 0;
   const size_t had = before.needs.promised();
-  return had < policy.copies ? std::max(had, majority) : 0;
+  return had < count ? std::max(had, majority) : 0;
 }
 
 // Puts the replicas before the policy's other candidates, which get only the places that are left.
@@ -108,7 +110,8 @@ loglets::Policy PolicyToStore(const Predecessor& before, const loglets::ProposeR
   const size_t intended =
       std::min(CountToKeep(before, /*pools=*/false, request), before.needs.replica_count());
   const size_t count = std::max(intended, after.replica_count());
-  if (count > loglets::kUsualCopies) policy.copies = static_cast<uint32_t>(count);
+  if (count > loglets::DefaultMembers(policy, after.min_in_sync))
+    policy.copies = static_cast<uint32_t>(count);
   return policy;
 }
 

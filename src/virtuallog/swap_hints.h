@@ -26,7 +26,7 @@ Task<StatusOr<std::string>> ProposeSwap(Predecessor before, const loglets::Logle
                                         loglets::ProposeRequest request, Proposer propose);
 
 // The log's policy once `request` has given it a segment of another type. An in-sync set shrinks,
-// so the policy has to remember how many replicas the log should have.
+// so the policy has to remember a number of replicas that DefaultMembers() does not give.
 loglets::Policy PolicyToStore(const Predecessor& before, const loglets::ProposeRequest& request,
                               const loglets::Needs& after);
 

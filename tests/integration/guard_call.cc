@@ -68,5 +68,5 @@ int main(int argc, char** argv) {
   std::string interface = argv[1];
   int code = interface == "c++" ? CallCpp(call) : interface == "c" ? CallC(call) : CallStore(call);
   std::cout << "status " << code << "\n";
-  return code == VLOG_OK ? 0 : code == VLOG_INVALID_ARGUMENT ? 1 : 3;
+  return code == VLOG_OK ? 0 : code == VLOG_INVALID_ARGUMENT || code == VLOG_UNAVAILABLE ? 1 : 3;
 }

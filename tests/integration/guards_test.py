@@ -111,14 +111,40 @@ class Guards(embedding_rig.Rig):
                     check()
                     self.assertEqual(self.takes_effect(interface, name, action, argument, True), forced)
 
+    def refuse_unsealable_swaps(self):
+        """A 1/3 log takes appends without node 3, and no interface may stop it with a seal."""
+        said = self.run_vlog("create", "low", "--replication", "1/3", "--sequencer", "1")
+        self.assertEqual(said.stdout, "low\n")
+        self.assertIn("appends tolerate 2 more failures, linearizable reads tolerate no more failures", said.stderr)
+        self.assertIn("appends tolerate 2 more", self.vlog("--log", "low", "reconfigure", "--dry-run"))
+        self.nodes[2].stop(signal.SIGKILL)
+        self.assertIn("log low: appends tolerate 1 more failure, linearizable reads are unavailable, and a failover "
+                      "is impossible", self.attempt("status")[1])
+        code, text = self.attempt("--log", "low", "reconfigure", "--dry-run")
+        self.assertEqual(code, 1)
+        self.assertIn("the open segment cannot be sealed", text)
+        log = self.store.log("low")
+        for lsn, interface in enumerate(INTERFACES):
+            with self.subTest(interface=interface):
+                if interface == "python":
+                    with self.assertRaisesRegex(vl.Unavailable, "the open segment cannot be sealed"):
+                        log.reconfigure("sequencer")
+                else:
+                    self.assertFalse(self.call(interface, "low", "swap", "sequencer", False))
+                self.assertEqual(log.append(b"it goes on"), lsn)
+
     def test_without_tls(self):
         self.start(3)
         with vl.connect(self.addresses()) as store:
             self.run_table(store)
+        with vl.connect(self.addresses(), timeout=5) as self.store:
+            self.refuse_unsealable_swaps()
 
     def test_with_tls(self):
         self.secure(3)
         self.run_table(self.connect())
+        self.store = self.connect(timeout=5)
+        self.refuse_unsealable_swaps()
 
     @staticmethod
     def opened(store, name):

@@ -45,6 +45,7 @@ EFFECTS = {
     "300ms swap to paxos, led by 1; when entries reaches 2 kill 3": lambda run: run.answering() == "12",
     "0s slow zone b by 40ms; 300ms swap to raft; 310ms kill operator": lambda run: "raft" not in run.kinds and any(
         each["name"] == "swap" and each["unanswered"] == 1 for each in run.figures["operations"]),
+    "300ms swap to sequencer, 3/3; 600ms swap to isr; 900ms kill operator": lambda run: run.kinds[-1] == "isr",
     "300ms kill leader": lambda run: run.answering() == "23",
     "300ms kill follower": lambda run: run.answering() in ("12", "13"),
     "300ms kill any": lambda run: len(run.answering()) == 2,

@@ -5,6 +5,7 @@
 #include <fstream>
 
 #include "absl/strings/str_split.h"
+#include "client/cluster_admin.h"
 #include "client/swap.h"
 #include "scenario/lifecycle.h"
 #include "sim/runner/experiment.h"
@@ -136,6 +137,13 @@ TEST_CASE("Quorums: neither a claim, a trim nor a swap stops a log that cannot b
   CHECK(report.swaps == 0);
 }
 
+TEST_CASE("Quorums: an idle owner keeps a ledger that cannot be sealed") {
+  const std::string fault = GENERATE("kill", "pause");
+  const RunReport report = RunText("log ledger, 1/3\nwrite 1 writer, 60 B, 20/s\n4s " + fault +
+                                   " 3\n5s load 0.01/s\n75s load 20/s\n85s end\n");
+  CHECK(report.why.empty());
+}
+
 TEST_CASE("Quorums: a slow disk delays the swap of a log that needs it, and does not prevent it") {
   const RunReport report = RunText(
       "log sequencer, 1/3, led by 1\nwrite 1 writer, 60 B, 50/s\n100ms disk 3 slow by 600ms\n"
@@ -157,6 +165,7 @@ TEST_CASE("Quorums: every pair of types tolerates the same failures, and needs n
         REQUIRE(needs.replica_count() == count);
         REQUIRE(needs.promised() == count / 2 + 1);
         REQUIRE(scene.Chain().policy().write_quorum == 0);
+        REQUIRE(scene.Chain().policy().copies == (count > 5 ? count : 0));
       }
     }
   }
@@ -188,6 +197,23 @@ TEST_CASE("Quorums: an in-sync set keeps its minimum while nodes fail, and gives
   CHECK(scene.Needs().acknowledging() == 3);
   scene.Append();
   scene.CheckAll();
+}
+
+TEST_CASE("Quorums: a log that leaves an in-sync set for named nodes gets their majority") {
+  const auto [before, after] = GENERATE(std::pair(3U, 5U), std::pair(5U, 3U));
+  QuorumScene scene(5, Replicated("isr", 0, before));
+  virtuallog::ReconfigureRequest request{.kind = "sequencer", .allow_fewer_copies = after < before};
+  for (uint64_t node = 1; node <= after; ++node) request.placement.nodes.emplace_back(node);
+  REQUIRE(scene.user.Run(scene.log->Reconfigure(request)) == absl::OkStatus());
+  CHECK(scene.Needs().replica_count() == after);
+  CHECK(scene.Needs().acknowledging() == after / 2 + 1);
+}
+
+TEST_CASE("Quorums: a named replication replaces the minimum that an in-sync set has inherited") {
+  QuorumScene scene(5, client::NewLog());
+  REQUIRE(scene.Swap("isr", /*planned_first=*/true) == absl::OkStatus());
+  REQUIRE(scene.user.Run(client::SetReplication(&*scene.user.cluster, "a", {5, 5})).ok());
+  CHECK(scene.Needs().min_in_sync == 4);
 }
 
 TEST_CASE("Quorums: a busy log answers its reads while a follower is down") {

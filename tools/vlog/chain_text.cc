@@ -98,7 +98,7 @@ std::string ToleranceText(const loglets::Needs& needs, const loglets::IsAvailabl
     if (count < 0) return plural ? "are unavailable" : "is impossible";
     return absl::StrCat(plural ? "tolerate " : "tolerates ",
                         count == 0 ? "no" : absl::StrCat(count), " more failure",
-                        count > 1 ? "s" : "");
+                        count == 1 ? "" : "s");
   };
   return absl::StrCat("appends ", text(spare->appends, true), ", linearizable reads ",
                       text(spare->reads, true), ", and a failover ", text(spare->failover, false));

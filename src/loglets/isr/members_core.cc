@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "loglets/quorums.h"
+
 namespace vlog::loglets::isr {
 namespace {
 
@@ -15,7 +17,8 @@ size_t MinInSync(const sequencer::Wanted& wanted, size_t count) {
   const size_t had = wanted.previous ? wanted.previous->min_in_sync : 0;
   if (policy.copies == 0) least = std::max(least, had);
   // The set has inherited this majority from the log's earlier type.
-  if (2 * had > replicas && policy.copies > 0) least = std::min(least, had);
+  if (2 * had > replicas && policy.copies > 0 && policy.write_quorum == 0)
+    least = std::min(least, had);
   if (policy.write_quorum > 0 && policy.write_quorum < replicas) least = policy.write_quorum;
   if (wanted.wish.write_quorum > 0 && wanted.wish.write_quorum < count)
     least = wanted.wish.write_quorum;
@@ -38,7 +41,9 @@ StatusOr<sequencer::Copies> ChooseMembers(const sequencer::Wanted& wanted,
   size_t count = candidates.size();
   bool wished = !wanted.wish.nodes.empty();
   size_t had = wanted.previous ? wanted.previous->replica_count() : 0;
-  size_t usual = wanted.policy.copies > 0 ? wanted.policy.copies : std::max(had, kUsualCopies);
+  const size_t minimum = wanted.previous ? wanted.previous->min_in_sync : 0;
+  size_t usual = wanted.policy.copies > 0 ? wanted.policy.copies
+                                          : std::max(had, DefaultMembers(wanted.policy, minimum));
   if (!wished) count = std::min(count, usual);
   size_t least = MinInSync(wanted, count);
 

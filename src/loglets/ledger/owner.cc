@@ -1,5 +1,6 @@
 #include "loglets/ledger/owner.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace vlog::loglets::ledger {
@@ -13,6 +14,13 @@ constexpr Duration kOwnerIdle = std::chrono::minutes(1);
 std::shared_ptr<Owner> Owner::Start(env::Env& env, rpc::Peers& peers, LogletId id,
                                     sequencer::Params params) {
   auto owner = std::make_shared<Owner>(env.scheduler());
+  owner->can_be_sealed_ = [&peers, replicas = params.replicas, quorum = params.write_quorum] {
+    const auto down = std::ranges::count_if(replicas, [&peers](const Replica& replica) {
+      return !peers.To(replica.node)->last_error().ok() || peers.SeemsSilent(replica.node);
+    });
+    // With a quorum of replicas down, a seal cannot finish. Appends go on only below a majority.
+    return std::cmp_less(down, quorum) || 2 * size_t{quorum} > replicas.size();
+  };
   sequencer::SequencerOptions options;
   options.flow.rarest_heartbeat = kOwnerHeartbeat;
   owner->life_ = std::make_shared<sequencer::SequencerLife>(
@@ -50,7 +58,7 @@ void Owner::WatchIdleness() {
     Instant now = self->scheduler_.Now();
     if (self->scheduler_.stopping()) return self->End();
     if (!self->life_->idle()) self->used_at_ = now;
-    if (now - self->used_at_ >= kOwnerIdle) return self->End();
+    if (now - self->used_at_ >= kOwnerIdle && self->can_be_sealed_()) return self->End();
     self->life_->Beat();
     self->WatchIdleness();
   });

@@ -2,6 +2,7 @@
 #ifndef VLOG_LOGLETS_LEDGER_OWNER_H_
 #define VLOG_LOGLETS_LEDGER_OWNER_H_
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -10,7 +11,7 @@
 namespace vlog::loglets::ledger {
 
 // The log servers hear it at least every 100 ms, until it has had no append for a minute. Monitors
-// then let a node order the next segment.
+// then let a node order the next segment. It stays while that would stop the log.
 //
 // Thread rule: the Env's executor. Env and peers outlive it.
 class Owner final : public sequencer::SequencerOwner, public std::enable_shared_from_this<Owner> {
@@ -38,6 +39,7 @@ class Owner final : public sequencer::SequencerOwner, public std::enable_shared_
   async::Scheduler& scheduler_;
   std::shared_ptr<sequencer::SequencerLife> life_;  // null once it has ended
   Instant used_at_;
+  std::function<bool()> can_be_sealed_;
 };
 
 }  // namespace vlog::loglets::ledger

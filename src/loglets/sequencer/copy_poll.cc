@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "async/task_group.h"
 #include "loglets/move_session.h"
 #include "loglets/on_nodes/copies_core.h"
 #include "loglets/on_nodes/copy_poll.h"
@@ -55,30 +54,6 @@ CopyWord WordOf(const StatusOr<ReadReply>& reply, Offset offset) {
   return word;
 }
 
-Task<void> SurveyServer(std::shared_ptr<LogletClient> client, size_t server, Inventory* inventory) {
-  using Completer = async::Completer<StatusOr<ServerAnswer>>;
-  auto start = [client, server](Completer completer) {
-    TimedTailRequest request;
-    request.tail.disk = client->params.replicas[server].disk;
-    client->Ask(server, kTailMethod, request, client->timing().trim, std::move(completer));
-  };
-  StatusOr<ServerAnswer> answer =
-      co_await Completer::Await(client->env.scheduler(), std::move(start));
-  if (!answer.ok()) co_return;
-  const ServerWord& word = answer->word;
-  bool lost = word.code == ServerCode::kWrongDisk;
-  inventory->state = lost ? Inventory::State::kLost : Inventory::State::kServes;
-  if (lost) co_return;
-  inventory->trim = word.code == ServerCode::kGone ? kMaxOffset : word.trim;
-  inventory->holds_from = word.syncing_from ? word.trim : word.holds_from;
-  inventory->tail = word.syncing_from.value_or(word.durable_tail);
-  inventory->sealed = word.sealed;
-  inventory->damaged = !word.exact();
-  inventory->corrupt_at = word.corrupt_at;
-  inventory->bytes = word.bytes;
-  inventory->pending_write = answer->pending_write;
-}
-
 }  // namespace
 
 Task<std::vector<CopyWord>> PollCopies(std::shared_ptr<LogletClient> client, Offset offset) {
@@ -99,15 +74,34 @@ Task<std::vector<CopyWord>> PollCopies(std::shared_ptr<LogletClient> client, Off
 
 Task<std::vector<Inventory>> SurveyServers(std::shared_ptr<LogletClient> client,
                                            std::vector<NodeId> nodes) {
+  using Completer = async::Completer<StatusOr<ServerAnswer>>;
   std::vector<Inventory> inventories;
-  inventories.reserve(client->params.replica_count());
-  async::TaskGroup asking(client->env.scheduler());
   for (size_t server = 0; server < client->params.replica_count(); ++server) {
-    const NodeId node = client->params.replicas[server].node;
-    if (on_nodes::Contains(nodes, node))
-      asking.Spawn(SurveyServer(client, server, &inventories.emplace_back(Inventory{node})));
+    Replica replica = client->params.replicas[server];
+    if (!on_nodes::Contains(nodes, replica.node)) continue;
+    auto start = [client, server, disk = replica.disk](Completer completer) {
+      TimedTailRequest request;
+      request.tail.disk = disk;
+      client->Ask(server, kTailMethod, request, client->timing().trim, std::move(completer));
+    };
+    StatusOr<ServerAnswer> answer =
+        co_await Completer::Await(client->env.scheduler(), std::move(start));
+    Inventory& inventory = inventories.emplace_back();
+    inventory.node = replica.node;
+    if (!answer.ok()) continue;
+    const ServerWord& word = answer->word;
+    bool lost = word.code == ServerCode::kWrongDisk;
+    inventory.state = lost ? Inventory::State::kLost : Inventory::State::kServes;
+    if (lost) continue;
+    inventory.trim = word.code == ServerCode::kGone ? kMaxOffset : word.trim;
+    inventory.holds_from = word.syncing_from ? word.trim : word.holds_from;
+    inventory.tail = word.syncing_from.value_or(word.durable_tail);
+    inventory.sealed = word.sealed;
+    inventory.damaged = !word.exact();
+    inventory.corrupt_at = word.corrupt_at;
+    inventory.bytes = word.bytes;
+    inventory.pending_write = answer->pending_write;
   }
-  co_await asking.Join();
   co_return inventories;
 }
 

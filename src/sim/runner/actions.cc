@@ -78,10 +78,7 @@ struct Actions::Doing {
     return self.ForEach(firewall.who, [&](const auto& who) {
       StatusOr<uint64_t> node = self.faults_.NumberOf(who);
       if (!node.ok()) return node.status();
-      self.nodes_.fabric.DropConnects(NodeWorld::Host(*node), true);
-      self.faults_.UndoAt(end(), [&fabric = self.nodes_.fabric, host = NodeWorld::Host(*node)] {
-        fabric.DropConnects(host, false);
-      });
+      self.faults_.DropConnects(*node, end());
       return absl::OkStatus();
     });
   }

@@ -78,6 +78,8 @@ void Availability::LookAtCalls(const std::string& host, CallType type, CallTally
     calls->waited = Duration(0);
   } else if (calls->open > 0) {
     calls->waited = may_serve() ? calls->waited + interval_ : Duration(0);
+  } else if (calls->waited > Duration(0) && !may_serve()) {
+    calls->waited = Duration(0);
   }
   if (calls->waited <= stall_limit_) return;
   report->Fail(kRule,

@@ -100,7 +100,8 @@ bool Faults::HasSoundQuorum(const std::vector<NodeId>& replicas, size_t least) c
   std::vector<uint64_t> sound;
   for (uint64_t node : members_) {
     bool runs = nodes_.IsUp(node) && !IsFrozen(nodes_.env(node).life());
-    if (runs && !lossy_.contains(node) && !bad_disks_.contains(node) && !leaving_.contains(node))
+    const bool reached = !lossy_.contains(node) && !firewalled_.contains(node);
+    if (runs && reached && !bad_disks_.contains(node) && !leaving_.contains(node))
       sound.push_back(node);
   }
   // Grows a group from each node in turn. It may miss one, which only excuses a stall.
@@ -273,6 +274,15 @@ void Faults::SetLoss() {
   nodes_.fabric.SetLoss(share, kLongestStall);
   nodes_.fabric.SetDuplication(share);
   nodes_.fabric.SetStragglers(share > 0 ? 0.3 : 0, std::chrono::milliseconds(50));
+}
+
+void Faults::DropConnects(uint64_t node, Instant until) {
+  firewalled_.insert(node);
+  nodes_.fabric.DropConnects(NodeWorld::Host(node), true);
+  UndoAt(until, [this, node] {
+    firewalled_.erase(node);
+    nodes_.fabric.DropConnects(NodeWorld::Host(node), false);
+  });
 }
 
 Status Faults::Lose(double share, Lasts lasts, NodeId node) {

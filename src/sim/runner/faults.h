@@ -49,6 +49,7 @@ class Faults {
   // Between a client's host and the nodes `cut.to`.
   void CutClient(const std::string& host, const scenario::Cut& cut, Lasts lasts);
   Status Lose(double share, Lasts lasts, NodeId node = NodeId());
+  void DropConnects(uint64_t node, Instant until);
   Status Break(const scenario::Disk& disk, Lasts lasts);
   Status JumpClock(const scenario::Process& who, Duration by);
   // A copy of a disk is being tried, which other faults would interrupt.
@@ -126,6 +127,7 @@ class Faults {
   std::map<std::pair<std::string, std::string>, int> client_cuts_;
   std::multiset<double> losses_;
   std::set<uint64_t> lossy_;  // nodes
+  std::set<uint64_t> firewalled_;
   std::map<uint64_t, Duration> clocks_;
   std::set<uint64_t> bad_disks_;  // nodes that may give up
   std::set<uint64_t> leaving_;
