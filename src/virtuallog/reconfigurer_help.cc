@@ -1,6 +1,8 @@
 // Reconfigurations that nobody planned: after a seal, and after a failure.
+#include "base/rare.h"
 #include "base/send_window.h"
 #include "virtuallog/acts.h"
+#include "virtuallog/monitor_core.h"
 #include "virtuallog/reconfigurer.h"
 
 namespace vlog::virtuallog {
@@ -132,6 +134,73 @@ Task<StatusOr<bool>> Reconfigurer::FailOver(SegmentIndex broken, ReconfigureRequ
   // An earlier attempt of this process may have sealed and left its proposal there.
   const Proposal& made = context_.chain()->last().made;
   co_return made.id == successor->id || made.who == successor->who;
+}
+
+Task<StatusOr<Reconfigurer::Choice>> Reconfigurer::ChooseSuccessor(Segment last,
+                                                                   std::string kept_proposal) {
+  SegmentIndex index(last.index.value() + 1);
+  std::shared_ptr<const Chain> chain = context_.chain();
+  Choice choice;
+  std::string refused;
+  if (chain->intent() && Counts(*chain->intent(), last)) {
+    choice.successor = chain->intent()->successor;
+    Status prepared = co_await Prepare(choice.successor, index);
+    choice.planned = prepared.ok();
+    if (prepared.ok()) co_return std::move(choice);
+    RareBranch("seal-intent-refused");
+    choice.refused = choice.successor.id;
+    refused = "; intent of " + choice.successor.who + " refused: " + Message(prepared);
+  }
+  std::optional<Proposal> kept = DecodeProposal(kept_proposal);
+  // An end without an intent is a deletion. Readers would take it for a seal, so its initiator gets
+  // the time to complete it.
+  if (kept && kept->kind == kMarkerKind && !chain->intent()) {
+    constexpr Duration kDeletionTime = std::chrono::milliseconds(500);
+    const Instant until = Now() + context_.round_trip().Handover(kDeletionTime);
+    if (!context_.deleted()) (void)co_await context_.AwaitChange(context_.version(), until);
+    if (context_.deleted()) co_return absl::AbortedError("superseded: the log was deleted");
+  }
+  if (kept && kept->id != choice.refused) {
+    Status prepared = co_await Prepare(*kept, index);
+    if (!prepared.ok()) refused += "; proposal of " + kept->who + " refused: " + Message(prepared);
+    if (prepared.ok()) {
+      choice.successor = *std::move(kept);
+      choice.successor.reason += refused;
+      co_return std::move(choice);
+    }
+  }
+  ReconfigureRequest request;
+  request.reason = "sealed without a successor" + refused;
+  // Its loglet has ended by itself: that counts, or such a log would never come to rest.
+  request.fail_overs = NextFailOver(*chain, context_.env().WallNow());
+  StatusOr<Proposal> clone = co_await Propose(std::move(request), last);
+  VLOG_CO_RETURN_IF_ERROR(clone);
+  Status prepared = co_await Prepare(*clone, index);
+  if (absl::IsFailedPrecondition(prepared)) {
+    // The index was dropped meanwhile. Callers would take this code for the end of the log.
+    Status fresh = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(fresh);
+    if (context_.chain()->last().index > last.index)
+      co_return absl::AbortedError("superseded: another reconfiguration finished first");
+    co_return absl::UnavailableError(Message(prepared));
+  }
+  VLOG_CO_RETURN_IF_ERROR(prepared);
+  choice.successor = *std::move(clone);
+  co_return std::move(choice);
+}
+
+Task<Status> Reconfigurer::Finish(Segment last, std::string proposal) {
+  StatusOr<std::shared_ptr<loglets::Loglet>> loglet = co_await context_.Open(last);
+  VLOG_CO_RETURN_IF_ERROR(loglet);
+  std::shared_ptr<loglets::Loglet> keep = *loglet;
+  StatusOr<loglets::Sealed> sealed = co_await keep->Seal(std::move(proposal));
+  if (absl::IsFailedPrecondition(sealed.status())) {
+    co_return absl::AbortedError("superseded: the segment to be sealed no longer exists");
+  }
+  VLOG_CO_RETURN_IF_ERROR(sealed);
+  StatusOr<Choice> choice = co_await ChooseSuccessor(last, sealed->proposal);
+  VLOG_CO_RETURN_IF_ERROR(choice);
+  co_return co_await ExtendTo(last, *std::move(sealed), *std::move(choice));
 }
 
 }  // namespace vlog::virtuallog

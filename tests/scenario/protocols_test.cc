@@ -4,6 +4,7 @@
 #include "loglets/sequencer/sequencer_kind_host.h"
 #include "scenario/lifecycle.h"
 #include "scenario/test_protocols.h"
+#include "sim/runner/enumeration.h"
 #include "sim/runner/experiment.h"
 #include "sim/scenario/parse.h"
 #include "sim/world/stored_replicas.h"
@@ -103,6 +104,12 @@ TEST_CASE("Protocols: a name is checked when it is registered") {
     CHECK(absl::IsInvalidArgument(Add<Chain>(name)));
   CHECK(
       absl::IsInvalidArgument(registry::RegisterProtocol("none", loglets::Quorum::kAll, nullptr)));
+}
+
+TEST_CASE("Protocols: the enumeration runs on a registered type") {
+  LabKinds kinds;
+  kinds.loglet = "chain";
+  CHECK(Enumerate(kinds, {3}, /*jobs=*/1).value_or(-1) == 0);
 }
 
 TEST_CASE("Protocols: both quorum rules keep the loglet contract") {

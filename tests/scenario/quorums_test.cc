@@ -218,9 +218,10 @@ TEST_CASE("Quorums: a named replication replaces the minimum that an in-sync set
 
 TEST_CASE("Quorums: a busy log answers its reads while a follower is down") {
   const std::string log = GENERATE("sequencer", "ledger", "striped");
-  const RunReport report = RunText("log " + log +
-                                   ", led by 1\ndelay 1ms\nwrite 2 writers, 100 B, 1000/s\n"
-                                   "mix 5 % reads\n200ms crash 3\n7s end\n");
+  const RunReport report =
+      RunText("log " + log +
+              ", led by 1\nzones a 1, b 2, c 3\ndelay 0.2ms, 1ms between zones\n"
+              "write 2 writers, 100 B, 2100/s\nmix 5 % reads\n200ms crash 3\n7s end\n");
   CHECK(report.why.empty());
 }
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/round_trip.h"
 #include "loglets/sequencer/sequencer.pb.h"
 #include "rpc/frame.h"
 
@@ -234,12 +233,9 @@ StatusOr<Addressed<DiskId>> DecodeWelcome(const std::string& header) {
 rpc::Message Encode(const ServerAnswer& answer) {
   pb::ServerReply out;
   Put(answer.word, &out);
-  if (answer.silence) {
-    auto silence = std::chrono::duration_cast<std::chrono::milliseconds>(*answer.silence);
-    out.set_silence_ms_plus_1(static_cast<uint64_t>(silence.count()) + 1);
-  }
-  out.set_pending_write_ms(static_cast<uint32_t>(
-      std::min(answer.pending_write, RoundTrip::kHighestLoad) / std::chrono::milliseconds(1)));
+  if (answer.silence)
+    out.set_silence_ms_plus_1(static_cast<uint64_t>(answer.silence->count() / 1'000'000) + 1);
+  out.set_pending_write_ms(static_cast<uint32_t>(answer.pending_write.count() / 1'000'000));
   rpc::Payload payload;
   if (!answer.held.empty()) payload = Put(answer.held, out.mutable_batches());
   return rpc::Message(out.SerializeAsString(), std::move(payload));
