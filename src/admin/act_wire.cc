@@ -4,7 +4,6 @@
 
 #include "admin/acts.pb.h"
 #include "base/fields.h"
-#include "virtuallog/chain.h"
 
 namespace vlog::server {
 namespace {
@@ -110,72 +109,7 @@ Status Malformed() {
                     kCauseMalformedRequest);
 }
 
-Repeat RepeatIf(bool conditional) { return conditional ? Repeat::kUnderCondition : Repeat::kNever; }
-
-Repeat RepeatOfKeep(const virtuallog::KeepRequest& keep, const Condition& condition) {
-  using What = virtuallog::KeepRequest::What;
-  switch (keep.what) {
-    case What::kRead:
-    case What::kExplain:
-    case What::kArchiveSoon:
-    case What::kDescribe:
-    case What::kFiles:
-    case What::kVerify:
-    case What::kListTables:
-    case What::kProbe:
-    case What::kDescribeTable:
-      return Repeat::kAlways;
-    case What::kSetRetention:
-    case What::kSetArchive:
-    case What::kRestore:
-    case What::kRestoreReadOnly:
-      return RepeatIf(condition.version.has_value());
-    case What::kArchiveOff:
-    case What::kRepair:
-    case What::kRecall:
-      return RepeatIf(keep.born && !keep.table.empty());  // a log never returns to a table
-    default:
-      return Repeat::kNever;
-  }
-}
-
 }  // namespace
-
-Repeat RepeatOf(rpc::Method method, const ActRequest& request) {
-  using What = ActRequest::What;
-  const What what = request.what;
-  const bool versioned = request.condition.version.has_value();
-  const bool of_segment = request.born && request.segment;
-  switch (method) {
-    case kReadChainMethod:
-    case kListLogsMethod:
-      return Repeat::kAlways;
-    case kHelpMethod:
-      // Help only completes what has begun.
-      if (what == What::kDo || what == What::kCopies) return Repeat::kAlways;
-      return RepeatIf(what == What::kClaim && of_segment);
-    case kTrimMethod:
-      return what == What::kLook ? Repeat::kAlways : RepeatIf(what == What::kDo && request.born);
-    case kReconfigureMethod:
-      if (what == What::kPropose || (what == What::kRehome && request.only_plan))
-        return Repeat::kAlways;
-      if (what == What::kCreate) return RepeatIf(versioned);
-      if (what == What::kRehome) return RepeatIf(versioned && of_segment);
-      if (what == What::kDelete) return RepeatIf(request.born.has_value());
-      return RepeatIf(what == What::kDo &&
-                      (of_segment || (request.born && request.kind == virtuallog::kMarkerKind)));
-    case kMembersActMethod:
-      if (what == What::kLook || what == What::kAcceptors) return Repeat::kAlways;
-      return RepeatIf(what == What::kChangeAcceptors || (what == What::kDo && versioned));
-    case kAccessMethod:
-    case kEngineMethod:
-      return what == What::kLook ? Repeat::kAlways : Repeat::kNever;
-    case kKeepMethod:
-      return request.keep ? RepeatOfKeep(*request.keep, request.condition) : Repeat::kNever;
-    default:
-      return Repeat::kNever;
-  }
-}
 
 rpc::Message Encode(const ActRequest& request) {
   acts::pb::Request out;
@@ -190,6 +124,7 @@ rpc::Message Encode(const ActRequest& request) {
   if (request.condition.version) out.set_if_version(*request.condition.version);
   out.set_call(request.condition.call.value());
   out.set_is_repeated(request.condition.repeated);
+  out.set_is_strict(request.condition.strict);
   out.set_claim(request.claim);
   out.set_repair(request.repair);
   out.set_lsn(request.lsn.value());
@@ -233,6 +168,7 @@ StatusOr<ActRequest> DecodeActRequest(const rpc::Request& received) {
   if (in.has_if_version()) request.condition.version = in.if_version();
   request.condition.call = ProposalId(in.call());
   request.condition.repeated = in.is_repeated();
+  request.condition.strict = in.is_strict();
   request.claim = in.claim();
   request.repair = in.repair();
   request.lsn = Lsn(in.lsn());

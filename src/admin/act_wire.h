@@ -32,7 +32,7 @@ inline constexpr rpc::Method kEngineMethod = rpc::kClientBase + 8;
 // Retention and archives: `keep`, answered by a KeepReply in `value`.
 inline constexpr rpc::Method kKeepMethod = rpc::kArchiveMethod;
 
-// Each method uses some of these.
+// Each row of act_table.h uses some of these.
 struct ActRequest {
   enum class What : uint32_t {
     kLook,             // changes nothing: a trim point, the directory, the rules
@@ -79,17 +79,6 @@ struct ActRequest {
   Condition condition;              // the node passes it to the change
   loglets::Placement current;       // as ProposeRequest's
 };
-
-// Whether a request may be sent again after its answer was lost. The lost copy can still arrive,
-// even after the caller's later calls.
-enum class Repeat {
-  kNever,
-  // It names the state that it changes. Once a copy has succeeded, a node that speaks
-  // kChecksConditions lets no other copy change anything.
-  kUnderCondition,
-  kAlways,  // a late copy changes nothing that users see
-};
-Repeat RepeatOf(rpc::Method method, const ActRequest& request);
 
 rpc::Message Encode(const ActRequest& request);
 // kInvalidArgument: not what this version understands.

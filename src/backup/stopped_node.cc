@@ -67,7 +67,7 @@ Task<StatusOr<StoppedNode>> ReadStoppedNode(env::Env* disk) {
 }
 
 bool IsInUse(const std::string& directory) {
-  return env::IsLocked(directory + "/" + server::kLockFile);
+  return env::IsLocked(directory + "/" + server::kLockFile) || env::IsDirectoryLocked(directory);
 }
 
 }  // namespace vlog::backup

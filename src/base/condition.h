@@ -8,6 +8,7 @@
 #define VLOG_BASE_CONDITION_H_
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -15,6 +16,10 @@
 #include "base/status.h"
 
 namespace vlog {
+
+// Ends the attempts of a blocking call when that call returns. Null for all other callers.
+class EffectGate;
+using SharedGate = std::shared_ptr<EffectGate>;
 
 struct Condition {
   // Each kind of request says what this is a version of. None: the change is unconditional.
@@ -24,6 +29,9 @@ struct Condition {
   // An earlier copy may still arrive. This one must write even if it changes nothing, because only
   // a write makes the condition false.
   bool repeated = false;
+  // Of a setting: any later setting makes the condition false. Version 0.1.8 ignores this.
+  bool strict = false;
+  SharedGate gate = {};  // stays in the caller's process
 };
 
 // The condition is false, so this copy has changed nothing.

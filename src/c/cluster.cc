@@ -38,8 +38,8 @@ Outcome OutcomeOfNotes(const client::Notes& notes) {
 template <typename Change, typename... Arguments>
 StatusOr<vlog_op*> BeginChange(vlog_store* store, Op op, Change change, Arguments... arguments) {
   if (store == nullptr) return Missing("store");
-  auto make = [=, loop = store->loop.get()](const auto&) {
-    return change(&loop->store(), arguments...);
+  auto make = [=, loop = store->loop.get(), gate = op.gate](const auto&) {
+    return change(&loop->store(), gate, arguments...);
   };
   return BeginTask<client::Notes>(store->loop, std::move(op), make, OutcomeOfNotes);
 }
@@ -55,29 +55,24 @@ vlog_op* vlog_cluster_status(vlog_store* store) {
     auto make = [loop = store->loop.get()](const auto&) {
       return client::ReadClusterStatus(&loop->store());
     };
-    return BeginTask<client::ClusterStatus>(
-        store->loop, {Late::kFailed, "reading the cluster's status"}, make, OutcomeOfCluster);
+    return BeginTask<client::ClusterStatus>(store->loop, ops::ReadStatus(), make, OutcomeOfCluster);
   });
 }
 
 vlog_op* vlog_cluster_add(vlog_store* store, uint64_t node, const char* address) {
   return Guarded([=] {
-    return BeginChange(store, {Late::kRepeatable, "adding node", absl::StrCat(node)},
-                       client::AttemptToAdd, client::FirstAttempt(), node, TextOr(address));
+    return BeginChange(store, ops::AddNode(node), client::AttemptToAdd, node, TextOr(address));
   });
 }
 
 vlog_op* vlog_cluster_drain(vlog_store* store, uint64_t node) {
-  return Guarded([=] {
-    return BeginChange(store, {Late::kRepeatable, "draining node", absl::StrCat(node)},
-                       client::AttemptToDrain, client::FirstAttempt(), node);
-  });
+  return Guarded(
+      [=] { return BeginChange(store, ops::DrainNode(node), client::AttemptToDrain, node); });
 }
 
 vlog_op* vlog_cluster_remove(vlog_store* store, uint64_t node, int allow_fewer_copies) {
   return Guarded([=] {
-    return BeginChange(store, {Late::kRepeatable, "removing node", absl::StrCat(node)},
-                       client::AttemptToRemove, client::FirstAttempt(), node,
+    return BeginChange(store, ops::RemoveNode(node), client::AttemptToRemove, node,
                        allow_fewer_copies != 0);
   });
 }
@@ -94,8 +89,8 @@ vlog_op* vlog_cluster_set_replication(vlog_store* store, const char* log,
         given->replicas, given->write_quorum, {}, given->allow_fewer_copies != 0, given->leader};
     for (const uint64_t* node = given->nodes; node != nullptr && *node != 0; ++node)
       wanted.nodes.push_back(*node);
-    return BeginChange(store, {Late::kOnce, "setting the replication of log", log},
-                       client::SetReplication, std::string(log), wanted);
+    return BeginChange(store, ops::SetReplication(log), client::AttemptToSetReplication,
+                       std::string(log), wanted);
   });
 }
 

@@ -1,5 +1,6 @@
 // The operations on consumers and leases.
 #include "c/op.h"
+#include "consume/calls.h"
 #include "consume/catalog.h"
 
 struct vlog_consumer : vlog::c::OnLoop {
@@ -37,6 +38,10 @@ Outcome OutcomeOfList(const std::vector<consume::ConsumerInfo>& consumers) {
   return outcome;
 }
 
+Op StoringCursor(const vlog_consumer* consumer) {
+  return {Late::kUnknown, "storing a consumer's cursor for log", consumer->log};
+}
+
 }  // namespace
 
 // C linkage makes these the functions of the header, whatever the namespace.
@@ -48,7 +53,7 @@ vlog_op* vlog_consumer_open(vlog_log* log, const vlog_consumer_options* options)
     StatusOr<consume::ConsumerOptions> taken = TakeConsumer(options);
     VLOG_RETURN_IF_ERROR(taken);
     StoreLoop* loop = log->log->loop().get();
-    Op op = Op::Gated(Late::kFailed, "opening a consumer of log", log->log->session()->log.name());
+    Op op = ops::OpenConsumer(log->log->session()->log.name());
     auto make = [loop, op, taken = *taken](const auto&) {
       return store::OpenConsumer(loop, op.name, taken, op.gate);
     };
@@ -91,7 +96,7 @@ vlog_op* vlog_consumer_ack(vlog_consumer* consumer, const void* data, const size
     StatusOr<Records> outputs = ViewRecords(data, sizes, count);
     VLOG_RETURN_IF_ERROR(outputs);
     return BeginTask(
-        consumer->loop, {Late::kUnknown, "storing a consumer's cursor for log", consumer->log},
+        consumer->loop, StoringCursor(consumer),
         [loop = consumer->loop.get(), id = consumer->id, outputs = ToStrings(*outputs)]() mutable {
           return store::AckDelivery(loop, id, std::move(outputs));
         });
@@ -101,8 +106,7 @@ vlog_op* vlog_consumer_ack(vlog_consumer* consumer, const void* data, const size
 vlog_op* vlog_consumer_fail(vlog_consumer* consumer, const char* why) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (consumer == nullptr) return Missing("consumer");
-    return BeginTask(consumer->loop,
-                     {Late::kUnknown, "storing a consumer's cursor for log", consumer->log},
+    return BeginTask(consumer->loop, StoringCursor(consumer),
                      [loop = consumer->loop.get(), id = consumer->id, error = TextOr(why)] {
                        return store::FailDelivery(loop, id, error);
                      });
@@ -153,23 +157,23 @@ vlog_op* vlog_consumer_list(vlog_log* log) {
 vlog_op* vlog_consumer_seek(vlog_log* log, const char* name, uint64_t to) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (log == nullptr) return Missing("log");
-    auto make = [loop = log->log->loop().get(), session = log->log->session(),
-                 consumer = TextOr(name), to](const auto&) {
-      return consume::Seek(loop->store(), {session->log.name(), consumer}, Lsn(to));
+    const Op op = Op::Gated(Late::kOnce, "seeking consumer", TextOr(name));
+    auto make = [loop = log->log->loop().get(), source = log->log->session()->log.name(), op,
+                 to](const auto&) {
+      return consume::AttemptToSeek(&loop->store(), {source, op.name}, Lsn(to), op.gate);
     };
-    return BeginTask<Lsn>(log->log->loop(), {Late::kOnce, "seeking consumer", TextOr(name)}, make,
-                          ToOutcome);
+    return BeginTask<Lsn>(log->log->loop(), op, make, ToOutcome);
   });
 }
 
 vlog_op* vlog_consumer_delete(vlog_log* log, const char* name) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (log == nullptr) return Missing("log");
-    auto make = [loop = log->log->loop().get(), session = log->log->session(),
-                 consumer = TextOr(name)] {
-      return consume::DeleteConsumer(loop->store(), {session->log.name(), consumer});
+    const Op op = Op::Gated(Late::kOnce, "deleting consumer", TextOr(name));
+    auto make = [loop = log->log->loop().get(), source = log->log->session()->log.name(), op] {
+      return consume::AttemptToDelete(&loop->store(), {source, op.name}, op.gate);
     };
-    return BeginTask(log->log->loop(), {Late::kOnce, "deleting consumer", TextOr(name)}, make);
+    return BeginTask(log->log->loop(), op, make);
   });
 }
 
@@ -179,7 +183,7 @@ vlog_op* vlog_lease_open(vlog_store* store, const char* name, uint32_t lease_ms)
     if (name == nullptr) return Missing("name");
     StoreLoop* loop = store->loop.get();
     Duration length = lease_ms == 0 ? consume::ConsumerOptions().lease : WaitOf(lease_ms);
-    Op op = Op::Gated(Late::kFailed, "opening lease", name);
+    Op op = ops::OpenLease(name);
     auto make = [loop, op, length](const auto&) {
       return store::OpenLease(loop, op.name, length, op.gate);
     };

@@ -1,6 +1,5 @@
 // The operations on logs and writers.
 #include "c/op.h"
-#include "store/repeated_trim.h"
 #include "store/write_run.h"
 
 struct vlog_writer : vlog::c::OnLoop {};
@@ -10,14 +9,21 @@ namespace {
 
 using blocking::LogSession;
 
-vlog_op* BeginSwap(vlog_log* log, const char* kind, const char* reason, bool force) {
-  return Guarded([=]() -> StatusOr<vlog_op*> {
+vlog_op* BeginCall(vlog_log* log, ops::LogCall<Status> call) {
+  return BeginTask(log->log->loop(), std::move(call.op), std::move(call.attempt));
+}
+
+vlog_op* BeginCall(vlog_log* log, ops::LogCall<StatusOr<Lsn>> call) {
+  auto make = [attempt = std::move(call.attempt)](const auto&) { return attempt(); };
+  return BeginTask<Lsn>(log->log->loop(), std::move(call.op), std::move(make), ToOutcome);
+}
+
+// `make(LogSession*)` returns an ops::LogCall.
+template <typename Make>
+vlog_op* BeginOnLog(vlog_log* log, Make make) {
+  return Guarded([&]() -> StatusOr<vlog_op*> {
     if (log == nullptr) return Missing("log");
-    return BeginTask(
-        log->log->loop(), OnLog(Late::kOnce, "reconfiguring log", log),
-        [open = &log->log->session()->log, to = TextOr(kind), why = TextOr(reason), force] {
-          return force ? open->ForceReconfigure(to, why) : open->Reconfigure(to, why);
-        });
+    return BeginCall(log, make(log->log->session()));
   });
 }
 
@@ -31,8 +37,9 @@ struct WriterHandle final : blocking::Handle {
 
 Task<StatusOr<Outcome>> KeepWriter(StoreLoop* loop, LogSession* session,
                                    virtuallog::Ownership ownership) {
-  StatusOr<HandleId> id =
-      co_await loop->Keep(std::make_shared<WriterHandle>(std::move(ownership.appender)));
+  auto handle = std::make_shared<WriterHandle>(std::move(ownership.appender));
+  handle->log_in_use = session->Hold();
+  StatusOr<HandleId> id = co_await loop->Keep(std::move(handle));
   VLOG_CO_RETURN_IF_ERROR(id);
   Outcome outcome = KeptAs<vlog_writer>(loop, *id, session->log.name());
   outcome.lsn = ownership.token;
@@ -84,16 +91,6 @@ void AppendTo(virtuallog::Appender& appender, StoreLoop* loop, const store::Pack
   appender.AppendAll(records.Views(), Finishing(state), DeadlineOf(loop));
 }
 
-// `call(SharedLog&)` returns a Task<StatusOr<Lsn>>.
-template <typename Call>
-vlog_op* BeginForLsn(vlog_log* log, Late late, const char* doing, Call call) {
-  return Guarded([&]() -> StatusOr<vlog_op*> {
-    if (log == nullptr) return Missing("log");
-    auto make = [session = log->log->session(), call](const auto&) { return call(session->log); };
-    return BeginTask<Lsn>(log->log->loop(), OnLog(late, doing, log), make, ToOutcome);
-  });
-}
-
 Duration SpanOf(uint64_t millis, Duration usual) {
   if (millis > static_cast<uint64_t>(virtuallog::Millis(virtuallog::kForever))) {
     return virtuallog::kForever;
@@ -136,50 +133,36 @@ vlog_op* vlog_next_many(vlog_log* log, uint64_t from, size_t max_bytes, uint32_t
       return session->Read(Lsn(from), max_bytes, WaitOf(wait_ms), cancel);
     };
     return BeginTask<virtuallog::ReadItem>(
-        log->log->loop(), Op::Read(log->log->session()->log.name(), WaitOf(wait_ms)), make,
-        OutcomeOfRead);
+        log->log->loop(), Op::Read(*log->log->session(), WaitOf(wait_ms)), make, OutcomeOfRead);
   });
 }
 
-vlog_op* vlog_begin_tail(vlog_log* log) {
-  return BeginForLsn(log, Late::kFailed, "reading the tail of log",
-                     [](virtuallog::SharedLog& open) { return open.CheckTail(); });
-}
+vlog_op* vlog_begin_tail(vlog_log* log) { return BeginOnLog(log, ops::Tail); }
 
 vlog_op* vlog_begin_trim(vlog_log* log, uint64_t to, int force) {
-  return Guarded([=]() -> StatusOr<vlog_op*> {
-    if (log == nullptr) return Missing("log");
-    LogSession* session = log->log->session();
-    const blocking::RepeatedTrim trim(session->log.name(), Lsn(to), force != 0);
-    auto make = [session, trim](const auto&) { return trim(session->log); };
-    return BeginTask<Lsn>(log->log->loop(), trim.op(), make, ToOutcome);
-  });
+  return BeginOnLog(log, [=](LogSession* on) { return ops::Trim(on, Lsn(to), force != 0); });
 }
 
 vlog_op* vlog_begin_reconfigure(vlog_log* log, const char* kind, const char* reason) {
-  return BeginSwap(log, kind, reason, /*force=*/false);
-}
-
-vlog_op* vlog_begin_force_reconfigure(vlog_log* log, const char* kind, const char* reason) {
-  return BeginSwap(log, kind, reason, /*force=*/true);
-}
-
-vlog_op* vlog_set_retention(vlog_log* log, uint64_t keep_for_ms, uint64_t keep_bytes) {
-  return Guarded([=]() -> StatusOr<vlog_op*> {
-    if (log == nullptr) return Missing("log");
-    virtuallog::Retention retention{SpanOf(keep_for_ms, Duration(0)), keep_bytes};
-    return BeginTask(
-        log->log->loop(), OnLog(Late::kRepeatable, "setting the retention of log", log),
-        [session = log->log->session(), request = RequestToSet(retention, /*force=*/false)] {
-          return session->log.ChangeSettings(request);
-        });
+  return BeginOnLog(log, [=](LogSession* on) {
+    return ops::Reconfigure(on, TextOr(kind), TextOr(reason), /*force=*/false);
   });
 }
 
+vlog_op* vlog_begin_force_reconfigure(vlog_log* log, const char* kind, const char* reason) {
+  return BeginOnLog(log, [=](LogSession* on) {
+    return ops::Reconfigure(on, TextOr(kind), TextOr(reason), /*force=*/true);
+  });
+}
+
+vlog_op* vlog_set_retention(vlog_log* log, uint64_t keep_for_ms, uint64_t keep_bytes) {
+  const virtuallog::Retention retention{SpanOf(keep_for_ms, Duration(0)), keep_bytes};
+  return BeginOnLog(log, [=](LogSession* on) { return ops::SetRetention(on, retention); });
+}
+
 vlog_op* vlog_lsn_at(vlog_log* log, uint64_t unix_ms) {
-  WallTime time{static_cast<int64_t>(std::min<uint64_t>(unix_ms, INT64_MAX))};
-  return BeginForLsn(log, Late::kFailed, "finding a time in log",
-                     [time](virtuallog::SharedLog& open) { return open.LsnAt(time); });
+  const WallTime time{static_cast<int64_t>(std::min<uint64_t>(unix_ms, INT64_MAX))};
+  return BeginOnLog(log, [=](LogSession* on) { return ops::LsnAt(on, time); });
 }
 
 vlog_op* vlog_set_archive(vlog_log* log, const vlog_archive_options* options) {
@@ -193,18 +176,11 @@ vlog_op* vlog_set_archive(vlog_log* log, const vlog_archive_options* options) {
     archive = {given->store, SpanOf(given->every_ms, archive.every),
                SpanOf(given->local_for_ms, archive.local_for), given->local_bytes,
                SpanOf(given->history_ms, archive.history)};
-    return BeginTask(
-        log->log->loop(), OnLog(Late::kRepeatable, "setting the archive of log", log),
-        [session = log->log->session(), request = RequestToSet(archive, /*force=*/false)] {
-          return session->log.ChangeSettings(request);
-        });
+    return BeginCall(log, ops::SetArchive(log->log->session(), std::move(archive)));
   });
 }
 
-vlog_op* vlog_archive_now(vlog_log* log) {
-  return BeginForLsn(log, Late::kRepeatable, "archiving log",
-                     [](virtuallog::SharedLog& open) { return open.ArchiveNow(); });
-}
+vlog_op* vlog_archive_now(vlog_log* log) { return BeginOnLog(log, ops::ArchiveNow); }
 
 vlog_op* vlog_writer_open(vlog_log* log, uint64_t at) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
@@ -212,7 +188,7 @@ vlog_op* vlog_writer_open(vlog_log* log, uint64_t at) {
     auto make = [at, loop = log->log->loop().get(), session = log->log->session()](const auto&) {
       return KeepWriter(loop, session, {Lsn(at), session->log.NewAppenderAt(Lsn(at))});
     };
-    return BeginTask<Outcome>(log->log->loop(), Late::kNever, make, AsItIs);
+    return BeginTask<Outcome>(log->log->loop(), OnLog(Late::kNever, nullptr, log), make, AsItIs);
   });
 }
 

@@ -10,6 +10,7 @@
 #include "c/vlog_store.h"
 #include "env/real/completion.h"
 #include "store/handles.h"
+#include "store/ops.h"
 #include "store/store_loop.h"
 
 namespace vlog::c {
@@ -18,6 +19,7 @@ using blocking::HandleId;
 using blocking::Late;
 using blocking::Op;
 using blocking::StoreLoop;
+namespace ops = blocking::ops;
 
 // What the C handles of things on a loop hold.
 struct OnLoop {
@@ -152,7 +154,7 @@ void FreeKept(CHandle* handle) noexcept {
 }
 
 inline Op OnLog(Late late, const char* doing, const vlog_log* log) {
-  return {late, doing, log->log->session()->log.name()};
+  return Op(late, doing).On(*log->log->session());
 }
 inline std::string TextOr(const char* text) { return text == nullptr ? "" : text; }
 Duration WaitOf(uint32_t wait_ms);

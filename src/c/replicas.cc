@@ -150,9 +150,9 @@ vlog_op* vlog_replica_open_with(vlog_log* log, const vlog_machine* machine,
     auto make = [=](const blocking::CancelFlag& cancel) {
       return ReplicaHandle::Open(loop, session, rules, *wanted, cancel);
     };
-    return BeginTask<HandleId>(log->log->loop(), Late::kNever, make, [=](HandleId id) {
-      return KeptAs<vlog_replica>(loop, id, session->log.name(), rules);
-    });
+    return BeginTask<HandleId>(
+        log->log->loop(), OnLog(Late::kNever, nullptr, log), make,
+        [=](HandleId id) { return KeptAs<vlog_replica>(loop, id, session->log.name(), rules); });
   });
 }
 

@@ -185,15 +185,16 @@ vlog_op* vlog_store_log(vlog_store* store, const char* name, uint32_t flags) {
     if (store == nullptr) return Missing("store");
     if (name == nullptr) return Missing("name");
     if ((flags & ~uint32_t{VLOG_MUST_EXIST}) != 0) return UnknownOption();
-    Op op = Op::Gated(Late::kFailed, "opening log", name);
+    Op op = ops::OpenLog(name);
     auto open = [loop = store->loop.get(), op, flags](const auto&) {
       return loop->OpenLog(op.name, flags == 0 ? op.gate : nullptr);
     };
-    return BeginTask<blocking::LogSession*>(
-        store->loop, op, std::move(open), [](blocking::LogSession* session) {
+    return BeginTask<blocking::HeldSession>(
+        store->loop, op, std::move(open), [](const blocking::HeldSession& session) {
           Outcome outcome;
           outcome.make_handle = [session](std::shared_ptr<StoreLoop> loop) {
-            return new vlog_log{std::make_shared<blocking::BlockingLog>(std::move(loop), session,
+            return new vlog_log{std::make_shared<blocking::BlockingLog>(std::move(loop),
+                                                                        session.get(),
                                                                         /*owns_store=*/false)};
           };
           return outcome;
@@ -205,8 +206,8 @@ vlog_op* vlog_store_list(vlog_store* store) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (store == nullptr) return Missing("store");
     auto list = [loop = store->loop.get()](const auto&) { return loop->store().Logs(); };
-    return BeginTask<std::vector<std::string>>(store->loop, {Late::kFailed, "listing the logs"},
-                                               list, [](const std::vector<std::string>& names) {
+    return BeginTask<std::vector<std::string>>(store->loop, ops::ListLogs(), list,
+                                               [](const std::vector<std::string>& names) {
                                                  Outcome outcome;
                                                  for (const std::string& name : names)
                                                    outcome.records.Add(name);
@@ -219,7 +220,7 @@ vlog_op* vlog_store_delete(vlog_store* store, const char* name) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (store == nullptr) return Missing("store");
     if (name == nullptr) return Missing("name");
-    const Op op = Op::Gated(Late::kOnce, "deleting log", name);
+    const Op op = ops::DeleteLog(name);
     return BeginTask(store->loop, op,
                      [loop = store->loop.get(), op] { return loop->DeleteLog(op.name, op.gate); });
   });

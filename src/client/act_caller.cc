@@ -4,6 +4,8 @@
 #include <utility>
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "admin/act_table.h"
+#include "base/effect_gate.h"
 #include "metastore/interrupted.h"
 
 namespace vlog::client {
@@ -115,13 +117,17 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
     NodeId node = order[i];
     Instant now = env_.scheduler().Now();
     if (closed_ || now >= deadline) break;
+    if (const Status wanted = PassGate(call.request.condition.gate); !wanted.ok()) {
+      failed = wanted;
+      break;
+    }
     bool connecting = peers_->To(node)->last_heard() == Instant();
     StatusOr<rpc::Reply> reply =
         co_await Ask(node, &call, needs, now + std::min(deadline - now, node_patience));
     const bool older = ChecksNoCondition(reply.status());
     if (older && call.request.condition.repeated) {
       reply = absl::UnavailableError(Message(reply.status()));
-    } else if (older) {
+    } else if (older && PassGate(call.request.condition.gate).ok()) {
       reply = co_await Ask(node, &call, Protocol(), deadline);
     }
     if (reply.ok()) {
@@ -155,6 +161,9 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
   }
   if (!doubt.ok() && !MayStillApply(failed))
     doubt = absl::UnknownError(Message(doubt) + "; its repetition failed: " + Message(failed));
+  // The caller of a setting may go on with a newer version.
+  if (!doubt.ok() && call.request.condition.strict && HasCause(failed, kCauseOutdated))
+    doubt = WithCauses(doubt, kCauseOutdated);
   VLOG_CO_RETURN_IF_ERROR(doubt);
   if (closed_) co_return absl::CancelledError("the client is closing");
   co_return failed;

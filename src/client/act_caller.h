@@ -1,5 +1,6 @@
 // Asks nodes to do what only nodes do (admin/act_wire.h): any of them will do, and the next one if
 // it is away. After a lost answer, it asks the next one only if server::RepeatOf() allows that.
+// It asks none once the gate of the request's condition has closed.
 #ifndef VLOG_CLIENT_ACT_CALLER_H_
 #define VLOG_CLIENT_ACT_CALLER_H_
 

@@ -70,6 +70,7 @@ Task<Status> AskedActs::Reconfigure(std::string log, virtuallog::ReconfigureRequ
   call.request.repair = request.repair;
   call.request.allow_fewer_copies = request.allow_fewer_copies;
   call.request.policy = std::move(request.policy);
+  call.request.condition.gate = std::move(request.gate);
   call.patience = call.node_patience = std::chrono::seconds(30);
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);
@@ -157,6 +158,7 @@ Task<Status> AskedActs::Delete(std::string log, virtuallog::DeleteOrder order) {
   call.request.reason = std::move(order.reason);
   call.request.unsealed = order.unsealed;
   call.request.born = order.born;
+  call.request.condition.gate = std::move(order.gate);
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   co_return reply.status();
 }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "admin/act_table.h"
 #include "env/retry.h"
 
 namespace vlog::client {
@@ -41,10 +42,9 @@ Task<StatusOr<virtuallog::KeepReply>> AskedKeeper::Serve(KeepRequest request) {
   using What = KeepRequest::What;
   const What what = request.what;
   const std::string log = request.log;
-  const bool looks = what == What::kRead || what == What::kExplain || what == What::kDescribe ||
-                     what == What::kFiles || what == What::kVerify || what == What::kListTables ||
-                     what == What::kDescribeTable;
-  const bool restores = what == What::kRestore || what == What::kRestoreReadOnly;
+  const server::ActRow* row = server::FindKeepAct(request);
+  const bool looks = row != nullptr && row->repeat == server::RepeatRule::kReads;
+  const bool restores = row != nullptr && row->repeat == server::RepeatRule::kIfName;
   Task<StatusOr<server::ActReply>> asked =
       restores ? AskToRestore(std::move(request)) : Ask(std::move(request));
   StatusOr<server::ActReply> reply = co_await std::move(asked);
@@ -60,6 +60,8 @@ Task<StatusOr<virtuallog::KeepReply>> AskedKeeper::Serve(KeepRequest request) {
   }
   StatusOr<virtuallog::KeepReply> answer = server::KeepReplyOf(reply);
   if (!restores && what != What::kRepair && what != What::kRecall) co_return answer;
+  // The caller of a recall repeats an outdated step.
+  if (!restores && HasCause(answer.status(), kCauseOutdated)) co_return answer;
   if (answer.ok() && !answer->done) {
     if (reply->repeated) in_doubt_.insert(log);
   } else if (in_doubt_.erase(log) > 0 && !answer.ok()) {

@@ -119,7 +119,7 @@ Task<Status> AskedMetastore::ChangeMembers(metastore::MemberChange change) {
   // condition, and is sent only once.
   Status changed = Outdated("the log catalog");
   for (int attempt = 0; HasCause(changed, kCauseOutdated); ++attempt) {
-    call.request.condition = Condition();
+    call.request.condition = Condition{.gate = change.condition.gate};
     if (attempt < kConditionalAttempts) {
       const StatusOr<metastore::Anchor> catalog = co_await ReadAcceptors(metastore::kDirectoryLog);
       VLOG_CO_RETURN_IF_ERROR(catalog);

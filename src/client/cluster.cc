@@ -19,6 +19,7 @@
 #include "metastore/engine/engine_metastore.h"
 #include "smr/repairs.h"
 #include "virtuallog/log_names.h"
+#include "virtuallog/log_table.h"
 
 namespace vlog::client {
 namespace {
@@ -53,6 +54,7 @@ Cluster::Cluster(std::shared_ptr<env::Env> env, ClusterOptions options)
     : env_(std::move(env)),
       options_(std::move(options)),
       search_ended_(env_->scheduler()),
+      logs_(std::make_unique<virtuallog::LogTable>(*env_)),
       tasks_(env_->scheduler()) {}
 
 Cluster::~Cluster() = default;
@@ -150,7 +152,7 @@ void Cluster::UseNodes(std::unique_ptr<server::NodeClient> nodes) {
   nodes_ = std::move(nodes);
   nodes_->OnLost([this](const Status& why) {
     lost_ = why;
-    for (auto& [name, log] : logs_) log->Abandon(why);
+    logs_->ForEach([&why](virtuallog::SharedLog& log) { log.Abandon(why); });
   });
   auto in_service = [this] { return metastore_->NodesInService(); };
   server::FillClusterServices(*env_, nodes_->peers(), in_service, &factory_.services());
@@ -200,10 +202,10 @@ Task<StatusOr<rpc::Peers*>> Cluster::AwaitPeers() {
 
 // An idle log would otherwise go on with a segment whose engine may be gone by then.
 void Cluster::ReadChainsAgain() {
-  for (auto& [name, log] : logs_) {
-    metastore_->EndWaits(name);
-    log->WatchChain();
-  }
+  logs_->ForEach([this](virtuallog::SharedLog& log) {
+    metastore_->EndWaits(log.name());
+    log.WatchChain();
+  });
 }
 
 metastore::ClusterMetastore& Cluster::metastore() { return *metastore_; }
@@ -239,14 +241,14 @@ Task<loglets::FullDisks> Cluster::AskFullDisks() {
 }
 
 Task<StatusOr<virtuallog::SharedLog*>> Cluster::OpenLog(std::string name) {
-  return Open(std::move(name), virtuallog::OpenOptions());
+  return logs_->Pin(HoldLog(std::move(name), nullptr));
 }
 
 Task<StatusOr<virtuallog::SharedLog*>> Cluster::OpenOrCreateLog(std::string name, NewLog made) {
   StatusOr<virtuallog::SharedLog*> existing = co_await OpenLog(name);
   if (!absl::IsNotFound(existing.status())) co_return existing;
   virtuallog::OpenOptions options = OptionsOf(std::move(made));
-  co_return co_await Open(std::move(name), std::move(options));
+  co_return co_await logs_->Pin(Open(std::move(name), std::move(options)));
 }
 
 Task<StatusOr<virtuallog::SharedLog*>> Cluster::OpenOrCreateLog(std::string name) {
@@ -257,6 +259,12 @@ Task<StatusOr<virtuallog::SharedLog*>> Cluster::AttemptToCreate(std::string name
                                                                 Condition* attempts) {
   virtuallog::OpenOptions options = OptionsOf(NewLog());
   options.attempts = attempts;
+  return logs_->Pin(Open(std::move(name), std::move(options)));
+}
+
+Task<StatusOr<virtuallog::HeldLog>> Cluster::HoldLog(std::string name, Condition* create) {
+  auto options = create != nullptr ? OptionsOf(NewLog()) : virtuallog::OpenOptions();
+  options.attempts = create;
   return Open(std::move(name), std::move(options));
 }
 
@@ -302,28 +310,16 @@ virtuallog::OpenOptions Cluster::OptionsOf(NewLog made) const {
   return options;
 }
 
-Task<StatusOr<virtuallog::SharedLog*>> Cluster::Open(std::string name,
-                                                     virtuallog::OpenOptions options) {
+Task<StatusOr<virtuallog::HeldLog>> Cluster::Open(std::string name,
+                                                  virtuallog::OpenOptions options) {
   VLOG_CO_RETURN_IF_ERROR(lost_);
-  auto it = logs_.find(name);
-  if (it != logs_.end() && !it->second->deleted()) co_return it->second.get();
-  if (it != logs_.end()) {
-    deleted_.push_back(std::move(it->second));
-    logs_.erase(it);
-  }
+  if (virtuallog::HeldLog open = logs_->Find(name)) co_return open;
   options.acts = acts_.get();
   StatusOr<std::unique_ptr<virtuallog::SharedLog>> log =
       co_await virtuallog::SharedLog::Open(*env_, *metastore_, factory_, name, std::move(options));
   VLOG_CO_RETURN_IF_ERROR(log);
   if (!lost_.ok()) (*log)->Abandon(lost_);
-  // Another caller may have opened it meanwhile; its object counts.
-  auto [entry, added] = logs_.emplace(name, nullptr);
-  if (added) {
-    entry->second = *std::move(log);
-  } else {
-    co_await (*log)->Close();
-  }
-  co_return entry->second.get();
+  co_return co_await logs_->Add(*std::move(log));
 }
 
 Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> Cluster::OpenOwnedLog(std::string name,
@@ -356,12 +352,7 @@ Task<Status> Cluster::DeleteLog(std::string name, virtuallog::DeleteOrder order)
       asks ? acts_->Delete(name, std::move(order))
            : virtuallog::SharedLog::Delete(*env_, *metastore_, factory_, name, std::move(order));
   Status deleted = co_await std::move(deletion);
-  // Whoever has it open here is to know.
-  auto it = logs_.find(name);
-  if (it != logs_.end()) {
-    auto read = co_await it->second->ReadChain();
-    (void)read;
-  }
+  co_await logs_->NoteDeletion(std::move(name));
   co_return deleted;
 }
 
@@ -371,8 +362,7 @@ Task<Status> Cluster::DeleteLog(std::string name) {
 
 Task<void> Cluster::Close() {
   if (engine_ != nullptr) engine_->Close();
-  for (auto& [name, log] : logs_) co_await log->Close();
-  for (auto& log : deleted_) co_await log->Close();
+  co_await logs_->Close();
   if (metastore_ != nullptr) co_await metastore_->Close();
   env_->scheduler().Stop();
   co_await tasks_.Join();

@@ -90,6 +90,8 @@ class Cluster : public virtuallog::LogStore {
   }
   Task<StatusOr<virtuallog::SharedLog*>> AttemptToCreate(std::string name,
                                                          Condition* attempts) override;
+  Task<StatusOr<virtuallog::HeldLog>> HoldLog(std::string name, Condition* create) override;
+  virtuallog::LogTable* open_logs() override { return logs_.get(); }
   // As OpenLog(), but the caller owns the object, and closes it before this one.
   Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> OpenOwnedLog(std::string name,
                                                                       bool create);
@@ -141,7 +143,7 @@ class Cluster : public virtuallog::LogStore {
   Task<Status> FindEngine();
   Task<Status> FindAttached();
   Task<void> FollowEngine();
-  Task<StatusOr<virtuallog::SharedLog*>> Open(std::string name, virtuallog::OpenOptions options);
+  Task<StatusOr<virtuallog::HeldLog>> Open(std::string name, virtuallog::OpenOptions options);
   virtuallog::OpenOptions OptionsOf(NewLog made) const;
   Task<loglets::FullDisks> AskFullDisks();
 
@@ -159,8 +161,7 @@ class Cluster : public virtuallog::LogStore {
   std::unique_ptr<virtuallog::KeepService> keeper_;
   std::unique_ptr<FollowingMetastore> metastore_;
   loglets::LogletFactory factory_;
-  std::map<std::string, std::unique_ptr<virtuallog::SharedLog>> logs_;
-  std::vector<std::unique_ptr<virtuallog::SharedLog>> deleted_;  // may have handles still
+  std::unique_ptr<virtuallog::LogTable> logs_;
   async::TaskGroup tasks_;
 };
 

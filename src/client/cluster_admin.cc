@@ -92,10 +92,10 @@ Task<StatusOr<ClusterStatus>> ReadClusterStatus(virtuallog::LogStore* cluster) {
 }
 
 Task<StatusOr<Notes>> AddNode(virtuallog::LogStore* cluster, uint64_t node, std::string address) {
-  return AttemptToAdd(cluster, FirstAttempt(), node, std::move(address));
+  return AttemptToAdd(cluster, nullptr, node, std::move(address));
 }
 
-Task<StatusOr<Notes>> AttemptToAdd(virtuallog::LogStore* cluster, HasChanged changed, uint64_t node,
+Task<StatusOr<Notes>> AttemptToAdd(virtuallog::LogStore* cluster, SharedGate gate, uint64_t node,
                                    std::string address) {
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
@@ -113,40 +113,46 @@ Task<StatusOr<Notes>> AttemptToAdd(virtuallog::LogStore* cluster, HasChanged cha
                      "pass its address"));
   }
   OperationSteps steps(*nodes);
-  co_return steps.End(co_await Undrain(**nodes, NodeId(node), steps.tell, changed.get()));
+  co_return steps.End(co_await Undrain(**nodes, NodeId(node), steps.tell, gate));
 }
 
 Task<StatusOr<Notes>> DrainNode(virtuallog::LogStore* cluster, uint64_t node) {
-  return AttemptToDrain(cluster, FirstAttempt(), node);
+  return AttemptToDrain(cluster, nullptr, node);
 }
 
-Task<StatusOr<Notes>> AttemptToDrain(virtuallog::LogStore* cluster, HasChanged changed,
+Task<StatusOr<Notes>> AttemptToDrain(virtuallog::LogStore* cluster, SharedGate gate,
                                      uint64_t node) {
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
   OperationSteps steps(*nodes);
-  co_return steps.End(co_await Drain(**nodes, NodeId(node), steps.tell, changed.get()));
+  co_return steps.End(co_await Drain(**nodes, NodeId(node), steps.tell, gate));
 }
 
 Task<StatusOr<Notes>> RemoveNode(virtuallog::LogStore* cluster, uint64_t node,
                                  bool allow_fewer_copies) {
-  return AttemptToRemove(cluster, FirstAttempt(), node, allow_fewer_copies);
+  return AttemptToRemove(cluster, nullptr, node, allow_fewer_copies);
 }
 
-Task<StatusOr<Notes>> AttemptToRemove(virtuallog::LogStore* cluster, HasChanged changed,
-                                      uint64_t node, bool allow_fewer_copies) {
+Task<StatusOr<Notes>> AttemptToRemove(virtuallog::LogStore* cluster, SharedGate gate, uint64_t node,
+                                      bool allow_fewer_copies) {
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
   OperationSteps steps(*nodes);
-  co_return steps.End(co_await Remove(**nodes, NodeId(node), steps.tell, allow_fewer_copies,
-                                      nullptr, changed.get()));
+  co_return steps.End(
+      co_await Remove(**nodes, NodeId(node), steps.tell, allow_fewer_copies, nullptr, gate));
 }
 
 Task<StatusOr<Notes>> SetReplication(virtuallog::LogStore* cluster, std::string log,
                                      Replication replication) {
+  return AttemptToSetReplication(cluster, nullptr, std::move(log), std::move(replication));
+}
+
+Task<StatusOr<Notes>> AttemptToSetReplication(virtuallog::LogStore* cluster, SharedGate gate,
+                                              std::string log, Replication replication) {
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
   SwapWish wish;
+  wish.request.gate = std::move(gate);
   wish.copies = replication.replicas;
   wish.allow_fewer_copies = replication.allow_fewer_copies;
   wish.request.reason = "the replication policy was changed";
@@ -161,7 +167,7 @@ Task<StatusOr<Notes>> SetReplication(virtuallog::LogStore* cluster, std::string 
   VLOG_CO_RETURN_IF_ERROR(plan);
   if (!plan->refusals.empty())
     co_return absl::UnavailableError(absl::StrJoin(plan->refusals, "; "));
-  StatusOr<virtuallog::SharedLog*> opened = co_await (*nodes)->OpenLog(log);
+  const StatusOr<virtuallog::HeldLog> opened = co_await (*nodes)->HoldLog(log, nullptr);
   VLOG_CO_RETURN_IF_ERROR(opened);
   Status swapped = co_await (*opened)->Reconfigure(std::move(plan->request));
   VLOG_CO_RETURN_IF_ERROR(swapped);

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_join.h"
 #include "async/for_each.h"
+#include "base/effect_gate.h"
 #include "client/rehome.h"
 #include "client/scrub.h"
 
@@ -24,7 +25,9 @@ std::string Counted(size_t count, const std::string& what) {
 }
 
 // kAborted: the register has changed since the look.
-Task<Status> MoveRegister(Cluster& cluster, RegisterMove move, Progress tell) {
+Task<Status> MoveRegister(Cluster& cluster, RegisterMove move, Progress tell, SharedGate gate) {
+  const Status wanted = PassGate(gate);
+  VLOG_CO_RETURN_IF_ERROR(wanted);
   bool of_directory = move.log == metastore::kDirectoryLog;
   std::string what = of_directory ? "metastore" : "log " + move.log + ": its metastore register";
   std::string voters = Listed(NodesOf(move.acceptors));
@@ -36,14 +39,15 @@ Task<Status> MoveRegister(Cluster& cluster, RegisterMove move, Progress tell) {
   co_return absl::OkStatus();
 }
 
-Task<Status> MoveLog(Cluster& cluster, LogMove move, Progress tell) {
+Task<Status> MoveLog(Cluster& cluster, LogMove move, Progress tell, SharedGate gate) {
   std::string what = "log " + move.log;
-  StatusOr<virtuallog::SharedLog*> log = co_await cluster.OpenLog(move.log);
+  const StatusOr<virtuallog::HeldLog> log = co_await cluster.HoldLog(move.log, nullptr);
   if (!log.ok()) co_return Annotate(log.status(), what);
   virtuallog::ReconfigureRequest request;
   request.reason = move.reason;
   request.replaces = move.replaces;
   request.repair = true;
+  request.gate = std::move(gate);
   request.placement = std::move(move.to);
   std::string nodes = Listed(request.placement.nodes);
   std::string sequencer;
@@ -100,27 +104,27 @@ Task<void> TakeSteps(Cluster& cluster, size_t count, PlanStep step, Status* outc
                           std::clamp<size_t>(count / 8, 1, kStepsAtOnce), std::move(work));
 }
 
-// Sets `changed_members` once that step has succeeded.
 Task<Status> CarryOut(Cluster& cluster, MembershipPlan plan, Progress tell, env::Retry* retry,
-                      bool* changed_members) {
+                      SharedGate gate) {
   if (plan.changes_members) {
     std::string text = Text(plan.members);
+    plan.members.condition.gate = gate;
     Status changed = co_await cluster.metastore().ChangeMembers(std::move(plan.members));
     if (absl::IsAborted(changed)) co_return co_await retry->Pause();
     // Another attempt would plan anew, and could undo a command that has followed this one.
     if (absl::IsUnknown(changed)) co_return Unrepeatable(changed);
     VLOG_CO_RETURN_IF_ERROR(changed);
-    *changed_members = true;
+    gate->changed_members = true;
     tell(text);
   }
   Status outcome;
-  PlanStep move = [&](size_t i) { return MoveRegister(cluster, plan.registers[i], tell); };
+  PlanStep move = [&](size_t i) { return MoveRegister(cluster, plan.registers[i], tell, gate); };
   if (!plan.registers.empty()) {
     // The catalog's own register is the last one, and moves after the others.
     co_await TakeSteps(cluster, plan.registers.size() - 1, move, &outcome);
     co_await TakeStep(&move, plan.registers.size() - 1, &outcome);
   }
-  move = [&](size_t i) { return MoveLog(cluster, plan.logs[i], tell); };
+  move = [&](size_t i) { return MoveLog(cluster, plan.logs[i], tell, gate); };
   if (outcome.ok()) co_await TakeSteps(cluster, plan.logs.size(), move, &outcome);
   if (absl::IsAborted(outcome)) co_return co_await retry->Pause();
   co_return outcome;
@@ -151,10 +155,9 @@ Task<Status> VerifyLastVoters(Cluster& cluster, NodeId going, MakePlan make, Pro
 
 // The view in which nothing is left to do.
 Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Progress tell,
-                                OperationResult* result, bool* has_changed = nullptr) {
+                                OperationResult* result, SharedGate gate = nullptr) {
   env::Retry retry(cluster.env());
-  bool in_this_run = false;
-  bool& changed_members = has_changed != nullptr ? *has_changed : in_this_run;
+  if (gate == nullptr) gate = std::make_shared<EffectGate>();
   for (int round = 0; round < kMostRounds; ++round) {
     LookOptions options;
     ClusterView view = co_await Look(cluster, options);
@@ -170,7 +173,7 @@ Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Pr
     if (plan.nothing_to_do()) co_return std::move(view);
     // Opposite commands would undo each other's work again and again, so the later one wins.
     const bool in_service = std::ranges::count(view.InService(), node) > 0;
-    if (changed_members &&
+    if (gate->changed_members &&
         (in_service ? !plan.members.leave.empty() : !plan.members.join.empty())) {
       co_return WithCauses(
           absl::UnavailableError(absl::StrCat(
@@ -179,7 +182,7 @@ Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Pr
           kCauseUnrepeatable);
     }
     result->changed = true;
-    Status done = co_await CarryOut(cluster, std::move(plan), tell, &retry, &changed_members);
+    Status done = co_await CarryOut(cluster, std::move(plan), tell, &retry, gate);
     VLOG_CO_RETURN_IF_ERROR(done);
   }
   co_return absl::UnavailableError(
@@ -189,15 +192,11 @@ Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Pr
 
 }  // namespace
 
-Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress tell) {
-  return Drain(cluster, node, std::move(tell), nullptr);
-}
-
 Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress tell,
-                                      bool* has_changed) {
+                                      SharedGate gate) {
   OperationResult result;
   StatusOr<ClusterView> view =
-      co_await Run(cluster, node, PlanDrain, std::move(tell), &result, has_changed);
+      co_await Run(cluster, node, PlanDrain, std::move(tell), &result, gate);
   VLOG_CO_RETURN_IF_ERROR(view);
   LookOptions options;
   options.survey = true;
@@ -215,22 +214,18 @@ Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress te
   co_return std::move(result);
 }
 
-Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell) {
-  return Undrain(cluster, node, std::move(tell), nullptr);
-}
-
 Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell,
-                                        bool* has_changed) {
+                                        SharedGate gate) {
   OperationResult result;
   StatusOr<ClusterView> view =
-      co_await Run(cluster, node, PlanUndrain, std::move(tell), &result, has_changed);
+      co_await Run(cluster, node, PlanUndrain, std::move(tell), &result, gate);
   VLOG_CO_RETURN_IF_ERROR(view);
   co_return std::move(result);
 }
 
 Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress tell,
                                        bool allow_fewer_copies, ByteProgress progress,
-                                       bool* has_changed) {
+                                       SharedGate gate) {
   OperationResult result;
   MakePlan drain = [allow_fewer_copies](const ClusterView& now, NodeId going) {
     return PlanDrainToRemove(now, going, allow_fewer_copies);
@@ -240,16 +235,17 @@ Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress t
   };
   Status verified = co_await VerifyLastVoters(cluster, node, drain, tell);
   VLOG_CO_RETURN_IF_ERROR(verified);
-  StatusOr<ClusterView> view = co_await Run(cluster, node, drain, tell, &result, has_changed);
+  StatusOr<ClusterView> view = co_await Run(cluster, node, drain, tell, &result, gate);
   VLOG_CO_RETURN_IF_ERROR(view);
   RehomeOptions options;
   options.node = node;
+  options.gate = gate;
   options.progress = std::move(progress);
   options.allow_fewer_copies = allow_fewer_copies;
   // What stays on the node is named by the plan that follows.
   StatusOr<RehomeResult> moved = co_await Rehome(cluster, std::move(options), tell);
   VLOG_CO_RETURN_IF_ERROR(moved);
-  view = co_await Run(cluster, node, retire, tell, &result);
+  view = co_await Run(cluster, node, retire, tell, &result, gate);
   VLOG_CO_RETURN_IF_ERROR(view);
   co_return std::move(result);
 }

@@ -28,26 +28,22 @@ struct OperationResult {
   std::vector<std::string> unsafe;  // of a drain: why the node must not be stopped; empty: it may
 };
 
-// All of them: the cluster outlives the task.
+// All of them: the cluster outlives the task, and no step begins once `gate` has closed.
 //   kUnavailable   refused, or not now: what was done before stays done and is right by itself; the
 //                  message says why and what to do
 //   kUnknown       the outcome of the last step is; run it again
 //   kInvalidArgument  there is no such node
 //   kPermissionDenied  the caller may not see all logs, or not change them
-Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress tell);
-Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell);
+Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress tell,
+                                      SharedGate gate = nullptr);
+Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell,
+                                        SharedGate gate = nullptr);
 Task<StatusOr<OperationResult>> ReplaceDisk(Cluster& cluster, NodeId node, Progress tell);
 // Drains the node, re-replicates its sealed segments, retires its disk and forgets its address.
 // `allow_fewer_copies`: logs may be left with fewer than three replicas, or than their policy.
 Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress tell,
                                        bool allow_fewer_copies = false, ByteProgress progress = {},
-                                       bool* has_changed = nullptr);
-// For a command with several attempts, which share `has_changed`: whether one of them has changed
-// the members. A later attempt then does not undo another operator's contrary command.
-Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress tell,
-                                      bool* has_changed);
-Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell,
-                                        bool* has_changed);
+                                       SharedGate gate = nullptr);
 
 }  // namespace vlog::client
 

@@ -73,13 +73,14 @@ using MovesInDoubt = std::map<std::pair<std::string, SegmentIndex>, Status>;
 
 Task<StatusOr<virtuallog::RehomeReport>> Move(Cluster& cluster, Misplaced each,
                                               RehomeOptions options, MovesInDoubt* doubts) {
-  StatusOr<virtuallog::SharedLog*> log = co_await cluster.OpenLog(each.log);
+  const StatusOr<virtuallog::HeldLog> log = co_await cluster.HoldLog(each.log, nullptr);
   VLOG_CO_RETURN_IF_ERROR(log);
   virtuallog::RehomeOrder order;
   order.segment = each.index;
   order.reason = "vlog rehome";
   order.only_plan = options.dry_run;
   order.grow = true;
+  order.condition.gate = options.gate;
   order.fewest_replicas =
       static_cast<uint32_t>(virtuallog::FewestReplicas(each.policy, options.allow_fewer_copies));
   const std::pair key(each.log, each.index);

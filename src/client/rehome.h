@@ -18,6 +18,7 @@ struct RehomeOptions {
   NodeId node = {};                     // only segments with a copy on this node; 0: all
   bool allow_fewer_copies = false;      // than three, or than the log's policy
   ByteProgress progress = {};
+  SharedGate gate = {};
 };
 
 // A sealed segment that should be moved.

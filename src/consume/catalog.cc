@@ -4,14 +4,18 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/effect_gate.h"
 #include "base/json_text.h"
 #include "base/user_text.h"
+#include "consume/calls.h"
 #include "consume/lease.h"
+#include "virtuallog/log_table.h"
 
 namespace vlog::consume {
 namespace {
 
 using virtuallog::ConsumerName;
+using virtuallog::HeldLog;
 using virtuallog::LastState;
 using virtuallog::LogStore;
 using virtuallog::SharedLog;
@@ -67,7 +71,7 @@ Task<StatusOr<Lsn>> ResolveCursor(SharedLog* source, std::optional<Lsn> wanted) 
 
 // The state is missing if the log is.
 Task<StatusOr<LastState>> ReadIfThere(LogStore* store, std::string log) {
-  StatusOr<SharedLog*> opened = co_await store->OpenLog(std::move(log), /*create=*/false);
+  const StatusOr<HeldLog> opened = co_await store->HoldLog(std::move(log), nullptr);
   if (absl::IsNotFound(opened.status())) co_return LastState();
   VLOG_CO_RETURN_IF_ERROR(opened);
   StatusOr<LastState> last = co_await virtuallog::ReadLastState(**opened);
@@ -93,7 +97,9 @@ Task<Status> CheckOutputIsFree(LogStore* store, ConsumerName self, std::string o
 }
 
 // False: somebody else wrote first.
-Task<StatusOr<bool>> WriteState(SharedLog* log, LastState last) {
+Task<StatusOr<bool>> WriteState(SharedLog* log, LastState last, SharedGate gate = nullptr) {
+  const Status wanted = PassGate(gate);
+  VLOG_CO_RETURN_IF_ERROR(wanted);
   last.state->written = log->env().WallNow();
   std::vector<std::string> record(1, EncodeState(*last.state));
   Instant deadline = log->env().scheduler().Now() + kCatalogTimeout;
@@ -130,13 +136,26 @@ Status CheckSource(const virtuallog::ConsumerState& state, const SharedLog& sour
                                        "longer valid; seek or delete the consumer");
 }
 
+Task<StatusOr<std::unique_ptr<Consumer>>> Consumer::Open(LogStore& store, std::string log,
+                                                         ConsumerOptions options) {
+  return AttemptToOpen(&store, std::move(log), std::move(options), nullptr);
+}
+
 Task<StatusOr<SharedLog*>> OpenOrCreate(LogStore& store, SharedLog* source,
                                         ConsumerOptions options) {
+  const std::string name = StateLogOf(ConsumerName{source->name(), options.name});
+  const StatusOr<HeldLog> held = co_await HoldStateLog(&store, source, std::move(options), nullptr);
+  VLOG_CO_RETURN_IF_ERROR(held);
+  co_return co_await store.OpenLog(name, /*create=*/false);
+}
+
+Task<StatusOr<HeldLog>> HoldStateLog(LogStore* store, SharedLog* source, ConsumerOptions options,
+                                     SharedGate gate) {
   ConsumerName name{source->name(), options.name};
   Status valid = CheckOptions(name, options);
   VLOG_CO_RETURN_IF_ERROR(valid);
   for (;;) {
-    StatusOr<LastState> last = co_await ReadIfThere(&store, StateLogOf(name));
+    StatusOr<LastState> last = co_await ReadIfThere(store, StateLogOf(name));
     VLOG_CO_RETURN_IF_ERROR(last);
     if (last->state && last->state->output != options.to) {
       std::string was = last->state->output;
@@ -145,7 +164,7 @@ Task<StatusOr<SharedLog*>> OpenOrCreate(LogStore& store, SharedLog* source,
           was.empty() ? "without an output log" : "with the output log '" + was + "'",
           "; use the same output setting, choose another name, or delete the consumer"));
     }
-    if (last->state) co_return co_await store.OpenLog(StateLogOf(name), /*create=*/false);
+    if (last->state) co_return co_await store->HoldLog(StateLogOf(name), nullptr);
     if (last->tail > Lsn()) {
       co_return absl::FailedPreconditionError(
           "the log '" + StateLogOf(name) +
@@ -154,17 +173,17 @@ Task<StatusOr<SharedLog*>> OpenOrCreate(LogStore& store, SharedLog* source,
     }
     StatusOr<Lsn> cursor = co_await ResolveCursor(source, options.from);
     VLOG_CO_RETURN_IF_ERROR(cursor);
-    if (!options.to.empty()) valid = co_await CheckOutputIsFree(&store, name, options.to);
+    if (!options.to.empty()) valid = co_await CheckOutputIsFree(store, name, options.to);
     VLOG_CO_RETURN_IF_ERROR(valid);
-    StatusOr<SharedLog*> log = source;
-    if (!options.to.empty()) log = co_await store.OpenLog(options.to, /*create=*/true);
-    if (log.ok()) log = co_await store.OpenLog(StateLogOf(name), /*create=*/true);
+    StatusOr<HeldLog> log = HeldLog();
+    if (!options.to.empty()) log = co_await HoldOrCreate(store, options.to, gate);
+    if (log.ok()) log = co_await HoldOrCreate(store, StateLogOf(name), gate);
     VLOG_CO_RETURN_IF_ERROR(log);
     virtuallog::ConsumerState& state = last->state.emplace();
     state.source_born = source->known_chain()->born();
     state.cursor = *cursor;
     state.output = options.to;
-    StatusOr<bool> written = co_await WriteState(*log, *std::move(last));
+    StatusOr<bool> written = co_await WriteState(log->get(), *std::move(last), gate);
     VLOG_CO_RETURN_IF_ERROR(written);
   }
 }
@@ -207,9 +226,10 @@ Task<ConsumerInfo> Inspect(ConsumerName name, SharedLog* state_log, StatusOr<Sha
 }
 
 Task<ConsumerInfo> Describe(LogStore& store, ConsumerName name) {
-  StatusOr<SharedLog*> state_log = co_await store.OpenLog(StateLogOf(name), /*create=*/false);
-  StatusOr<SharedLog*> source = co_await store.OpenLog(name.source, /*create=*/false);
-  if (state_log.ok()) co_return co_await Inspect(std::move(name), *state_log, source);
+  const StatusOr<HeldLog> state_log = co_await store.HoldLog(StateLogOf(name), nullptr);
+  const StatusOr<HeldLog> held = co_await store.HoldLog(name.source, nullptr);
+  const StatusOr<SharedLog*> source = held.ok() ? StatusOr<SharedLog*>(held->get()) : held.status();
+  if (state_log.ok()) co_return co_await Inspect(std::move(name), state_log->get(), source);
   ConsumerInfo info;
   info.name = std::move(name);
   info.problem = state_log.status();
@@ -230,21 +250,25 @@ Task<StatusOr<std::vector<ConsumerInfo>>> ListConsumers(LogStore& store, std::st
 }
 
 Task<StatusOr<Lsn>> Seek(LogStore& store, ConsumerName name, Lsn to) {
+  return AttemptToSeek(&store, std::move(name), to, nullptr);
+}
+
+Task<StatusOr<Lsn>> AttemptToSeek(LogStore* store, ConsumerName name, Lsn to, SharedGate gate) {
   Status valid = CheckName(name);
   VLOG_CO_RETURN_IF_ERROR(valid);
-  StatusOr<SharedLog*> source = co_await store.OpenLog(name.source, /*create=*/false);
+  const StatusOr<HeldLog> source = co_await store->HoldLog(name.source, nullptr);
   VLOG_CO_RETURN_IF_ERROR(source);
-  StatusOr<Lsn> cursor = co_await ResolveCursor(*source, to);
+  StatusOr<Lsn> cursor = co_await ResolveCursor(source->get(), to);
   VLOG_CO_RETURN_IF_ERROR(cursor);
-  StatusOr<SharedLog*> log = co_await store.OpenLog(StateLogOf(name), /*create=*/false);
+  const StatusOr<HeldLog> log = co_await store->HoldLog(StateLogOf(name), nullptr);
   if (!log.ok()) co_return absl::IsNotFound(log.status()) ? NoConsumer(name) : log.status();
   for (;;) {
     StatusOr<LastState> last = co_await virtuallog::ReadLastState(**log);
     VLOG_CO_RETURN_IF_ERROR(last);
     if (!last->state) co_return NoConsumer(name);
     virtuallog::ConsumerState& state = *last->state;
-    StatusOr<SharedLog*> output = log;
-    if (!state.output.empty()) output = co_await store.OpenLog(state.output, /*create=*/true);
+    StatusOr<HeldLog> output = log;
+    if (!state.output.empty()) output = co_await HoldOrCreate(store, state.output, gate);
     VLOG_CO_RETURN_IF_ERROR(output);
     state.holder_id = 0;
     state.source_born = (*source)->known_chain()->born();
@@ -252,9 +276,11 @@ Task<StatusOr<Lsn>> Seek(LogStore& store, ConsumerName name, Lsn to) {
     state.tries = 0;
     state.last_error.clear();
     state.output_tail.reset();
-    StatusOr<bool> written = co_await WriteState(*log, *std::move(last));
+    StatusOr<bool> written = co_await WriteState(log->get(), *std::move(last), gate);
     VLOG_CO_RETURN_IF_ERROR(written);
     if (*written) co_return *cursor;
+    valid = PassGate(gate);
+    VLOG_CO_RETURN_IF_ERROR(valid);
     // A busy holder would always write first. A stray record fences it for a moment.
     StatusOr<virtuallog::Ownership> fenced = co_await (*log)->TakeOver("seek");
     VLOG_CO_RETURN_IF_ERROR(fenced);
@@ -292,14 +318,19 @@ Task<Status> TrimOldStates(SharedLog& log) {
 }
 
 Task<Status> DeleteConsumer(LogStore& store, ConsumerName name) {
+  return AttemptToDelete(&store, std::move(name), nullptr);
+}
+
+Task<Status> AttemptToDelete(LogStore* store, ConsumerName name, SharedGate gate) {
   Status valid = CheckName(name);
   VLOG_CO_RETURN_IF_ERROR(valid);
-  StatusOr<LastState> last = co_await ReadIfThere(&store, StateLogOf(name));
+  StatusOr<LastState> last = co_await ReadIfThere(store, StateLogOf(name));
   if (last.ok() && !last->state) co_return NoConsumer(name);
   virtuallog::DeleteOrder order;
-  const StatusOr<SharedLog*> log = co_await store.OpenLog(StateLogOf(name), /*create=*/false);
+  order.gate = std::move(gate);
+  const StatusOr<HeldLog> log = co_await store->HoldLog(StateLogOf(name), nullptr);
   if (log.ok()) order.born = (*log)->known_chain()->born();
-  co_return co_await store.DeleteLog(StateLogOf(name), std::move(order));
+  co_return co_await store->DeleteLog(StateLogOf(name), std::move(order));
 }
 
 Status GapError(const virtuallog::Gap& gap, const std::string& log) {

@@ -5,7 +5,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "base/backoff.h"
-#include "consume/catalog.h"
+#include "consume/calls.h"
 #include "consume/dead_letter.h"
 #include "consume/output.h"
 
@@ -13,25 +13,25 @@ namespace vlog::consume {
 namespace {
 
 using virtuallog::ConsumerState;
-using virtuallog::SharedLog;
+using virtuallog::HeldLog;
 
 constexpr Duration kConsumerPiece = std::chrono::milliseconds(500);  // as kLeasePiece
 
 class LogConsumer final : public Consumer {
  public:
-  LogConsumer(virtuallog::LogStore& store, SharedLog& source, SharedLog& state_log,
+  LogConsumer(virtuallog::LogStore& store, const HeldLog& source, const HeldLog& state_log,
               ConsumerOptions options, Lsn end)
       : source_(source),
         scheduler_(store.env().scheduler()),
         options_(std::move(options)),
         end_(end),
-        key_prefix_(absl::StrCat(source.name(), "/", options_.name, "/")),
-        room_(std::max(state_log.max_record_bytes(), virtuallog::kStateOverheadBytes) -
+        key_prefix_(absl::StrCat(source->name(), "/", options_.name, "/")),
+        room_(std::max(state_log->max_record_bytes(), virtuallog::kStateOverheadBytes) -
               virtuallog::kStateOverheadBytes),
         most_records_(options_.batch),
         lease_(store, state_log, options_.lease, [this](ConsumerState& s) { return Adopt(s); }),
         state_(lease_.state()),
-        output_(store, lease_, virtuallog::DeadLetterLogOf({source.name(), options_.name})),
+        output_(store, lease_, virtuallog::DeadLetterLogOf({source->name(), options_.name})),
         changed_(scheduler_),
         expiring_(scheduler_) {
     lease_.PublishTo(&gate_->lease_until);
@@ -42,7 +42,7 @@ class LogConsumer final : public Consumer {
     VLOG_CO_RETURN_IF_ERROR(may);
     auto end = absl::MakeCleanup([this] { End(); });
     if (expiring_.active() > 0) co_await expiring_.Join();
-    env::Retry retry(source_.env(), &changed_);
+    env::Retry retry(source_->env(), &changed_);
     while (!closing_) {
       if (gate_->stopped) co_return Delivery();
       Instant until = std::min(deadline, scheduler_.Now() + kConsumerPiece);
@@ -173,7 +173,7 @@ class LogConsumer final : public Consumer {
       state.singly_until = state.cursor + state.batch;
     }
     state.batch = options_.batch;
-    return CheckSource(state, source_);
+    return CheckSource(state, *source_);
   }
 
   // None: it has made progress. kDeadlineExceeded: it has waited in vain.
@@ -217,7 +217,7 @@ class LogConsumer final : public Consumer {
     gate_->started = 0;
     gate_->refused = false;
     gate_->open = true;
-    gate_->started_at = source_.env().NowWithSleep();
+    gate_->started_at = source_->env().NowWithSleep();
     if (options_.timeout > Duration(0)) WatchHandler(options_.timeout);
     co_return delivery;
   }
@@ -232,7 +232,7 @@ class LogConsumer final : public Consumer {
   void WatchHandler(Duration wait) {
     watchdog_ = scheduler_.StartTimer(scheduler_.Now() + wait, [this] {
       auto left = [this] {
-        return gate_->started_at.load() + options_.timeout - source_.env().NowWithSleep();
+        return gate_->started_at.load() + options_.timeout - source_->env().NowWithSleep();
       };
       // A record that starts meanwhile either finds the gate closed or is seen below.
       if (left() <= Duration(0)) gate_->open = false;
@@ -246,8 +246,8 @@ class LogConsumer final : public Consumer {
   Task<void> Expire(size_t count) {
     std::string error = absl::StrCat("the handler timed out after ",
                                      options_.timeout / std::chrono::milliseconds(1), " ms");
-    source_.env().Warn(absl::StrCat("log ", source_.name(), ": consumer '", options_.name,
-                                    "': ", error, "; the lease is released for a standby"));
+    source_->env().Warn(absl::StrCat("log ", source_->name(), ": consumer '", options_.name,
+                                     "': ", error, "; the lease is released for a standby"));
     if (count > 0) (void)co_await CountFailure(count, std::move(error));
     co_await lease_.Release();
   }
@@ -257,7 +257,7 @@ class LogConsumer final : public Consumer {
     (void)co_await output_.Settle();  // before the state is replaced
     Status acquired = co_await lease_.Acquire(until);
     if (!acquired.ok() || token_ == lease_.token()) co_return acquired;
-    StatusOr<Lsn> tail = co_await source_.CheckTail();
+    StatusOr<Lsn> tail = co_await source_->CheckTail();
     VLOG_CO_RETURN_IF_ERROR(tail);
     if (state_.cursor > *tail) {
       co_return absl::OutOfRangeError(
@@ -266,7 +266,7 @@ class LogConsumer final : public Consumer {
     }
     state_.singly_until = std::min(state_.singly_until, *tail);
     token_ = lease_.token();
-    reader_ = source_.NewReader(state_.cursor);
+    reader_ = source_->NewReader(state_.cursor);
     records_.clear();
     retry_at_ = Instant();
     output_.Start();
@@ -281,7 +281,7 @@ class LogConsumer final : public Consumer {
     if (item->gap) {
       // A holder that was replaced meanwhile meets the trims that its successor allowed.
       Status owned = co_await lease_.Commit();
-      co_return owned.ok() ? GapError(*item->gap, source_.name()) : owned;
+      co_return owned.ok() ? GapError(*item->gap, source_->name()) : owned;
     }
     runs_ = std::move(item->runs);
     records_.clear();
@@ -346,14 +346,14 @@ class LogConsumer final : public Consumer {
     co_return co_await lease_.Commit();
   }
 
-  SharedLog& source_;
+  const HeldLog source_;
   async::Scheduler& scheduler_;
   const ConsumerOptions options_;
   const Lsn end_;
   const std::string key_prefix_;
   const size_t room_;    // for outputs in one state
   size_t most_records_;  // in a delivery; below the batch size while outputs are large
-  const std::shared_ptr<HandlerGate> gate_ = std::make_shared<HandlerGate>(source_.env());
+  const std::shared_ptr<HandlerGate> gate_ = std::make_shared<HandlerGate>(source_->env());
   Lease lease_;
   ConsumerState& state_;
   Output output_;
@@ -381,16 +381,17 @@ std::string Delivery::Key(size_t index) const {
                       absl::Hex(writers[index].value(), absl::kZeroPad16));
 }
 
-Task<StatusOr<std::unique_ptr<Consumer>>> Consumer::Open(virtuallog::LogStore& store,
-                                                         std::string log, ConsumerOptions options) {
-  StatusOr<SharedLog*> source = co_await store.OpenLog(std::move(log), /*create=*/false);
+Task<StatusOr<std::unique_ptr<Consumer>>> AttemptToOpen(virtuallog::LogStore* store,
+                                                        std::string log, ConsumerOptions options,
+                                                        SharedGate gate) {
+  const StatusOr<HeldLog> source = co_await store->HoldLog(std::move(log), nullptr);
   VLOG_CO_RETURN_IF_ERROR(source);
   StatusOr<Lsn> tail = co_await (*source)->CheckTail();
   VLOG_CO_RETURN_IF_ERROR(tail);
-  StatusOr<SharedLog*> state_log = co_await OpenOrCreate(store, *source, options);
+  const StatusOr<HeldLog> state_log = co_await HoldStateLog(store, source->get(), options, gate);
   VLOG_CO_RETURN_IF_ERROR(state_log);
   Lsn end = options.until_tail ? *tail : kMaxLsn;
-  co_return std::make_unique<LogConsumer>(store, **source, **state_log, std::move(options), end);
+  co_return std::make_unique<LogConsumer>(*store, *source, *state_log, std::move(options), end);
 }
 
 }  // namespace vlog::consume

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "virtuallog/log_table.h"
+
 namespace vlog::consume {
 namespace {
 
@@ -35,22 +37,23 @@ Status CheckLease(Duration length) {
 }
 
 Task<StatusOr<std::unique_ptr<Lease>>> Lease::Open(virtuallog::LogStore& store, std::string name,
-                                                   Duration length) {
+                                                   Duration length, SharedGate gate) {
   Status valid = CheckLease(length);
   VLOG_CO_RETURN_IF_ERROR(valid);
-  StatusOr<virtuallog::SharedLog*> log = co_await store.OpenLog(name + ".lease", /*create=*/true);
+  const StatusOr<virtuallog::HeldLog> log = co_await HoldOrCreate(&store, name + ".lease", gate);
   VLOG_CO_RETURN_IF_ERROR(log);
-  co_return std::make_unique<Lease>(store, **log, length, nullptr);
+  co_return std::make_unique<Lease>(store, *log, length, nullptr);
 }
 
-Lease::Lease(virtuallog::LogStore& store, virtuallog::SharedLog& log, Duration length,
+Lease::Lease(virtuallog::LogStore& store, const virtuallog::HeldLog& log, Duration length,
              std::function<Status(ConsumerState&)> adopt)
     : store_(store),
-      log_(log),
+      held_log_(log),
+      log_(*log),
       length_(length),
       adopt_(std::move(adopt)),
-      id_(log.env().RandomId()),
-      writer_(log),
+      id_(log->env().RandomId()),
+      writer_(*log),
       changed_(scheduler()),
       stop_(scheduler()),
       tasks_(scheduler()) {

@@ -20,14 +20,14 @@ namespace vlog::consume {
 // kInvalidArgument unless it is between 100 ms and one hour.
 Status CheckLease(Duration length);
 
-// Thread rule: the store's executor. Store and log outlive it. Await Close() before destroying it.
+// Thread rule: the store's executor. The store outlives it. Await Close() before destroying it.
 class Lease {
  public:
   // A lease by itself, in the log "NAME.lease", which is created if it is missing.
   static Task<StatusOr<std::unique_ptr<Lease>>> Open(virtuallog::LogStore& store, std::string name,
-                                                     Duration length);
+                                                     Duration length, SharedGate gate = nullptr);
   // `adopt` checks and edits the last state before this holder writes it as its own. May be null.
-  Lease(virtuallog::LogStore& store, virtuallog::SharedLog& log, Duration length,
+  Lease(virtuallog::LogStore& store, const virtuallog::HeldLog& log, Duration length,
         std::function<Status(virtuallog::ConsumerState&)> adopt);
 
   // OK: held(). kDeadlineExceeded: another process still holds it, or the log does not answer. One
@@ -63,6 +63,7 @@ class Lease {
   async::Scheduler& scheduler() const { return log_.env().scheduler(); }
 
   virtuallog::LogStore& store_;
+  const virtuallog::HeldLog held_log_;
   virtuallog::SharedLog& log_;
   const Duration length_;
   const std::function<Status(virtuallog::ConsumerState&)> adopt_;

@@ -42,7 +42,9 @@ Task<StatusOr<Output::Target*>> Output::TargetOf(bool dead) {
   Target* target = dead ? &dead_letters_ : &outputs_;
   if (target->log == nullptr || target->log->deleted()) {
     std::string name = dead ? dead_letter_log_ : lease_.state().output;
-    StatusOr<virtuallog::SharedLog*> log = co_await store_.OpenLog(std::move(name), dead);
+    Condition creation;
+    Condition* const create = dead ? &creation : nullptr;
+    const StatusOr<virtuallog::HeldLog> log = co_await store_.HoldLog(std::move(name), create);
     if (!dead && absl::IsNotFound(log.status())) {
       co_return absl::FailedPreconditionError(
           absl::StrCat("the output log '", lease_.state().output,
@@ -51,8 +53,8 @@ Task<StatusOr<Output::Target*>> Output::TargetOf(bool dead) {
     }
     VLOG_CO_RETURN_IF_ERROR(log);
     if (target->writer != nullptr) target->writer->Close();
-    target->log = *log;
     target->writer = std::make_unique<virtuallog::ConditionalWriter>(**log);
+    target->log = *log;
   }
   if (given_up_) co_return absl::CancelledError("the consumer is closed");
   co_return target;
@@ -105,7 +107,7 @@ Task<Status> Output::TryOnce() {
   std::optional<Lsn> tail = virtuallog::TailOfConflict(written.status());
   if (!written.ok() && !tail) co_return Annotate(written.status(), (*target)->log->name());
   StatusOr<bool> done = written.ok();
-  if (tail > pending.at) done = co_await HoldsPending((*target)->log, &pending);
+  if (tail > pending.at) done = co_await HoldsPending((*target)->log.get(), &pending);
   VLOG_CO_RETURN_IF_ERROR(done);
   if (*done) {
     pending.records.clear();

@@ -36,7 +36,7 @@ class Output {
 
  private:
   struct Target {
-    virtuallog::SharedLog* log = nullptr;
+    virtuallog::HeldLog log;
     std::unique_ptr<virtuallog::ConditionalWriter> writer;
   };
 

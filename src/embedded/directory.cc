@@ -8,6 +8,7 @@
 #include "loglets/local/local_host.h"
 #include "smr/repairs.h"
 #include "virtuallog/log_names.h"
+#include "virtuallog/log_table.h"
 
 namespace vlog::embedded {
 namespace {
@@ -41,7 +42,9 @@ virtuallog::OpenOptions OptionsToOpen(const DirectoryOptions& directory, bool cr
 }  // namespace
 
 Directory::Directory(std::shared_ptr<env::Env> env, DirectoryOptions options)
-    : env_(std::move(env)), options_(std::move(options)) {}
+    : env_(std::move(env)),
+      options_(std::move(options)),
+      logs_(std::make_unique<virtuallog::LogTable>(*env_)) {}
 
 Directory::~Directory() = default;
 
@@ -98,13 +101,12 @@ virtuallog::KeepService* Directory::keep_service() { return keepers_.get(); }
 
 Task<StatusOr<std::shared_ptr<virtuallog::SharedLog>>> Directory::OpenKept(
     std::string name, std::optional<SegmentIndex> born) {
-  StatusOr<virtuallog::SharedLog*> log = co_await OpenLog(name, /*create=*/false);
+  StatusOr<virtuallog::HeldLog> log = co_await HoldLog(name, nullptr);
   VLOG_CO_RETURN_IF_ERROR(log);
   if (born && (*log)->known_chain()->born() != *born) {
     co_return absl::NotFoundError("the log '" + name + "' was deleted, and its name was reused");
   }
-  // The directory owns it.
-  co_return std::shared_ptr<virtuallog::SharedLog>(std::shared_ptr<void>(), *log);
+  co_return log;
 }
 
 Task<Status> Directory::KeepAll() {
@@ -168,24 +170,23 @@ Task<Status> Directory::OpenForReading() {
 }
 
 Task<StatusOr<virtuallog::SharedLog*>> Directory::OpenLog(std::string name, bool create) {
-  auto it = logs_.find(name);
-  if (it != logs_.end() && !it->second->deleted()) co_return it->second.get();
-  if (it != logs_.end()) {
-    deleted_.push_back(std::move(it->second));
-    logs_.erase(it);
-  }
-  const virtuallog::OpenOptions options = OptionsToOpen(options_, create);
+  return logs_->Pin(OpenShared(std::move(name), OptionsToOpen(options_, create)));
+}
+
+Task<StatusOr<virtuallog::HeldLog>> Directory::HoldLog(std::string name, Condition* create) {
+  virtuallog::OpenOptions options = OptionsToOpen(options_, create != nullptr);
+  options.attempts = create;
+  return OpenShared(std::move(name), std::move(options));
+}
+
+Task<StatusOr<virtuallog::HeldLog>> Directory::OpenShared(std::string name,
+                                                          virtuallog::OpenOptions options) {
+  if (virtuallog::HeldLog open = logs_->Find(name)) co_return open;
   auto log = co_await virtuallog::SharedLog::Open(*env_, *metastore_, factory_, name, options);
   VLOG_CO_RETURN_IF_ERROR(log);
-  // Another caller may have opened it meanwhile; its object counts.
-  auto [entry, added] = logs_.emplace(name, nullptr);
-  if (added) {
-    entry->second = *std::move(log);
-  } else {
-    co_await (*log)->Close();
-  }
-  if (entry->second->known_chain()->keeping() != nullptr) keepers_->Keep(name);
-  co_return entry->second.get();
+  virtuallog::HeldLog added = co_await logs_->Add(*std::move(log));
+  if (added->known_chain()->keeping() != nullptr) keepers_->Keep(name);
+  co_return added;
 }
 
 Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> Directory::OpenOwnedLog(std::string name,
@@ -206,12 +207,7 @@ Task<Status> Directory::DeleteLog(std::string name, virtuallog::DeleteOrder orde
         "the directory is open for reading; open it for writing to delete a log");
   Status deleted =
       co_await virtuallog::SharedLog::Delete(*env_, *metastore_, factory_, name, std::move(order));
-  // Whoever has it open here is to know.
-  auto it = logs_.find(name);
-  if (it != logs_.end()) {
-    auto read = co_await it->second->ReadChain();
-    (void)read;
-  }
+  co_await logs_->NoteDeletion(std::move(name));
   co_return deleted;
 }
 
@@ -238,8 +234,7 @@ const std::vector<storage::Damage>& Directory::damage() const {
 Task<Status> Directory::Close() {
   // What fails here is still due when the log is next opened.
   (void)co_await keepers_->Finish(/*upload=*/false);
-  for (auto& [name, log] : logs_) co_await log->Close();
-  for (auto& log : deleted_) co_await log->Close();
+  co_await logs_->Close();
   Status closed;
   if (journal_ != nullptr) closed = co_await journal_->Close();
   env_->scheduler().Stop();

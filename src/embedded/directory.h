@@ -57,6 +57,8 @@ class Directory : public virtuallog::LogStore {
   // The log of this name, opened once and owned by the directory. With `create`, a log that does
   // not exist is made; without, kNotFound.
   Task<StatusOr<virtuallog::SharedLog*>> OpenLog(std::string name, bool create) override;
+  Task<StatusOr<virtuallog::HeldLog>> HoldLog(std::string name, Condition* create) override;
+  virtuallog::LogTable* open_logs() override { return logs_.get(); }
   // As OpenLog(), but the caller owns the object, and closes it before this one.
   Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> OpenOwnedLog(std::string name,
                                                                       bool create);
@@ -87,6 +89,7 @@ class Directory : public virtuallog::LogStore {
   Task<Status> OpenForWriting();
   Task<Status> OpenForReading();
   void MakeKeepers();
+  Task<StatusOr<virtuallog::HeldLog>> OpenShared(std::string name, virtuallog::OpenOptions options);
   Task<StatusOr<std::shared_ptr<virtuallog::SharedLog>>> OpenKept(std::string name,
                                                                   std::optional<SegmentIndex> born);
 
@@ -98,8 +101,7 @@ class Directory : public virtuallog::LogStore {
   std::unique_ptr<storage::JournalView> view_;  // kRead
   std::unique_ptr<metastore::FileMetastore> metastore_;
   loglets::LogletFactory factory_;
-  std::map<std::string, std::unique_ptr<virtuallog::SharedLog>> logs_;
-  std::vector<std::unique_ptr<virtuallog::SharedLog>> deleted_;  // may have handles still
+  std::unique_ptr<virtuallog::LogTable> logs_;
   std::unique_ptr<keep::Keepers> keepers_;
 };
 

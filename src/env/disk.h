@@ -52,6 +52,8 @@ class File {
   virtual Task<StatusOr<Bytes>> ReadUncached(uint64_t offset, size_t length) {
     return Read(offset, length);
   }
+  // The file has no name any more, so no restart would find it. False if that is not known.
+  virtual bool IsRemoved() { return false; }
 };
 
 enum class OpenMode {
@@ -83,7 +85,8 @@ class Disk {
   // What can still be written, as far as the system tells.
   virtual Task<StatusOr<uint64_t>> FreeBytes() = 0;
   // Takes the exclusive lock on `name`, creating it. kAlreadyExists, with the holder's process id
-  // in the message, while another holds it.
+  // in the message, while another holds it. A root has one lock, which outlasts a removal of that
+  // file.
   virtual Task<StatusOr<std::unique_ptr<DiskLock>>> Lock(std::string name) = 0;
   // What messages call the root.
   virtual std::string RootName() const = 0;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_join.h"
 #include "keep/keepers.h"
+#include "virtuallog/settings.h"
 
 namespace vlog::keep {
 namespace {
@@ -129,6 +130,12 @@ Task<Status> Keepers::Change(Log log, KeepRequest request) {
   // A late copy creates no table, and is not refused for a reason that has arisen since.
   if (request.condition.version && log->known_chain()->Remembers(request.condition.call))
     co_return absl::OkStatus();
+  done = CheckSetting(*log->known_chain(), request.condition);
+  VLOG_CO_RETURN_IF_ERROR(done);
+  // Every setting writes, so that it cancels the earlier ones that are still on their way.
+  const bool is_setting = request.what != What::kArchiveSoon && request.what != What::kSkip;
+  if (is_setting && request.condition.call == ProposalId())
+    request.condition.call = virtuallog::NewSettingId(context_.env);
   if (request.what == What::kSetRetention) {
     done = co_await SetRetention(log, std::move(request));
   } else if (request.what == What::kSetArchive) {
@@ -142,7 +149,7 @@ Task<Status> Keepers::Change(Log log, KeepRequest request) {
     SharedLog::KeepingChange change = [&request](const Chain& chain, Keeping& keeping) {
       return ChangeArchive(request, chain, keeping);
     };
-    done = co_await log->ChangeKeeping(std::move(change));
+    done = co_await log->ChangeKeepingOnce(std::move(change), request.condition);
   }
   if (log->known_chain()->keeping() != nullptr) Keep(log->name());
   co_return done;
@@ -225,7 +232,8 @@ Task<Status> Keepers::StartArchive(Log log, KeepRequest request) {
   if (done.ok()) done = co_await log->ChangeKeepingOnce(std::move(change), request.condition);
   const virtuallog::Archive* now = log->known_chain()->archive();
   // After an error of the metastore the chain may still come to name the table.
-  if (!proposed || (done.ok() && now != nullptr && now->table != request.table)) {
+  const bool outdated = absl::IsAborted(done) && HasCause(done, kCauseOutdated);
+  if (!proposed || outdated || (done.ok() && now != nullptr && now->table != request.table)) {
     request.what = What::kPurge;
     StatusOr<KeepReply> purged;
     do {

@@ -4,6 +4,7 @@
 
 #include "keep/free_names.h"
 #include "keep/keepers.h"
+#include "virtuallog/settings.h"
 
 namespace vlog::keep {
 namespace {
@@ -64,9 +65,11 @@ Keepers::Step Keepers::Continue(KeepRequest request) {
   StatusOr<KeepReply> reply = co_await std::move(task);
   if (absl::IsAborted(reply.status()) && !HasCause(reply.status(), kCauseOutdated))
     reply = absl::UnavailableError(Message(reply.status()));
-  if (!reply.ok() || reply->done || stopping_) co_return reply;
+  // The caller of a recall repeats the step with a newer version.
+  const bool renews = step == &Keepers::Recall && HasCause(reply.status(), kCauseOutdated);
+  if ((reply.ok() ? reply->done : !renews) || stopping_) co_return reply;
   // The caller names the range in its next steps.
-  if (!reply->ranges.empty()) {
+  if (reply.ok() && !reply->ranges.empty()) {
     transfer.request.from = reply->ranges.front().begin;
     transfer.request.until = reply->ranges.front().end;
   }
@@ -254,11 +257,12 @@ Task<Status> Keepers::PlanRecall(Transfer* transfer) {
   request.more.needed = kRecallsRecords;
   Status done = co_await CheckNodes(request);
   Keeping kept;
-  SharedLog::KeepingChange hold = [&kept, transfer](const Chain&, Keeping& keeping) {
+  SharedLog::KeepingChange hold = [&kept, transfer](const Chain& chain, Keeping& keeping) {
     if (!keeping.archive)
       return absl::AbortedError(
           "the archive was turned off during the recall of its records to the nodes");
     Status same = CheckSameTable(transfer->request.table, *keeping.archive);
+    if (same.ok()) same = CheckSetting(chain, transfer->request.condition);
     VLOG_RETURN_IF_ERROR(same);
     keeping.archive->options.local_for = virtuallog::kForever;
     keeping.archive->options.local_bytes = 0;
@@ -303,11 +307,13 @@ Keepers::Step Keepers::Recall(Transfer* transfer) {
     KeepRequest off;
     off.what = KeepRequest::What::kArchiveOff;
     off.table = transfer->request.table;
+    off.condition = transfer->request.condition;
     Status done = co_await Change(transfer->log, std::move(off));
     VLOG_CO_RETURN_IF_ERROR(done);
     co_return KeepReply();
   }
-  Status done;
+  Status done = CheckSetting(*chain, transfer->request.condition);
+  VLOG_CO_RETURN_IF_ERROR(done);
   // A first segment that was empty may have received records, or a successor.
   bool outdated = transfer->end == transfer->first.base &&
                   (*tail > transfer->end || chain->Find(transfer->first) == nullptr);
@@ -321,7 +327,8 @@ Keepers::Step Keepers::Recall(Transfer* transfer) {
       (void)co_await log.Release(transfer->end);
   }
   if (!reply.ok() || !reply->done) co_return reply;
-  done = co_await log.ReplaceFirst(transfer->first, transfer->refill->segment(), transfer->end);
+  done = co_await log.ReplaceFirst(transfer->first, transfer->refill->segment(), transfer->end,
+                                   transfer->request.condition);
   reply->done = !absl::IsAborted(done) || transfer->end != transfer->first.base;
   if (!done.ok() && reply->done) co_return done;
   Keep(log.name());

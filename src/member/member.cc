@@ -2,18 +2,19 @@
 
 #include "client/member_attempts.h"
 #include "member/home.h"
+#include "store/ops.h"
 #include "store/store_loop.h"
 
 namespace vlog {
 namespace {
 
-using blocking::Late;
+namespace ops = blocking::ops;
 
 template <typename Change, typename... Arguments>
 StatusOr<client::Notes> Operate(blocking::StoreLoop* loop, blocking::Op op, Change change,
                                 Arguments... arguments) {
-  return loop->Run<StatusOr<client::Notes>>(op,
-                                            [=] { return change(&loop->store(), arguments...); });
+  return loop->Run<StatusOr<client::Notes>>(
+      op, [=] { return change(&loop->store(), op.gate, arguments...); });
 }
 
 }  // namespace
@@ -32,30 +33,28 @@ Status Member::Wait() {
 }
 
 StatusOr<client::ClusterStatus> Member::ReadStatus() {
-  return loop_->Run<StatusOr<client::ClusterStatus>>(
-      {blocking::Late::kFailed, "reading the cluster's status"},
-      [loop = loop_.get()] { return client::ReadClusterStatus(&loop->store()); });
+  return loop_->Run<StatusOr<client::ClusterStatus>>(ops::ReadStatus(), [loop = loop_.get()] {
+    return client::ReadClusterStatus(&loop->store());
+  });
 }
 
 StatusOr<client::Notes> Member::AddNode(uint64_t node, const std::string& address) {
-  return Operate(loop_.get(), {Late::kRepeatable, "adding node", absl::StrCat(node)},
-                 client::AttemptToAdd, client::FirstAttempt(), node, address);
+  return Operate(loop_.get(), ops::AddNode(node), client::AttemptToAdd, node, address);
 }
 
 StatusOr<client::Notes> Member::DrainNode(uint64_t node) {
-  return Operate(loop_.get(), {Late::kRepeatable, "draining node", absl::StrCat(node)},
-                 client::AttemptToDrain, client::FirstAttempt(), node);
+  return Operate(loop_.get(), ops::DrainNode(node), client::AttemptToDrain, node);
 }
 
 StatusOr<client::Notes> Member::RemoveNode(uint64_t node, bool allow_fewer_copies) {
-  return Operate(loop_.get(), {Late::kRepeatable, "removing node", absl::StrCat(node)},
-                 client::AttemptToRemove, client::FirstAttempt(), node, allow_fewer_copies);
+  return Operate(loop_.get(), ops::RemoveNode(node), client::AttemptToRemove, node,
+                 allow_fewer_copies);
 }
 
 StatusOr<client::Notes> Member::SetReplication(const std::string& log,
                                                const client::Replication& replication) {
-  return Operate(loop_.get(), {Late::kOnce, "setting the replication of log", log},
-                 client::SetReplication, log, replication);
+  return Operate(loop_.get(), ops::SetReplication(log), client::AttemptToSetReplication, log,
+                 replication);
 }
 
 }  // namespace vlog

@@ -4,7 +4,7 @@ vlog_library(server
 vlog_cold(vlog_server)
 # The node itself, apart from its identity, log and metrics.
 vlog_library(node
-  SOURCES act_rights.cc act_server.cc act_server_cluster.cc act_server_keep.cc
+  SOURCES act_rights.cc act_server.cc act_server_chain.cc act_server_cluster.cc act_server_keep.cc
           audit.cc audit_fields.cc cluster_join.cc cluster_watch.cc complaints.cc
           connection_health.cc consumer_watch.cc engine_link.cc health_wire.cc kinds.cc known_chains.cc known_directory.cc
           lives_format.cc load_watch.cc member_table.cc move_table.cc

@@ -14,6 +14,32 @@ Status MayLook(const rpc::Request& request, const std::string& log) {
   return reads;
 }
 
+Status CheckRight(const rpc::Request& request, ActRight right, const std::string& log) {
+  switch (right) {
+    case ActRight::kNone:
+      return absl::OkStatus();
+    case ActRight::kLook:
+      return MayLook(request, log);
+    case ActRight::kRead:
+      return request.Check(Right::kRead, log);
+    case ActRight::kAppend:
+      return request.Check(Right::kAppend, log);
+    case ActRight::kAppendOrRead:
+      if (request.Check(Right::kRead, log).ok()) return absl::OkStatus();
+      return request.Check(Right::kAppend, log);
+    case ActRight::kAppendAndOwn:
+      if (Status appends = request.Check(Right::kAppend, log); !appends.ok()) return appends;
+      return request.Check(Right::kOwn, log);
+    case ActRight::kTrim:
+      return request.Check(Right::kTrim, log);
+    case ActRight::kReconfigure:
+      return request.Check(Right::kReconfigure, log);
+    case ActRight::kOperate:
+      break;
+  }
+  return request.Check(Right::kOperate, rpc::kCluster);
+}
+
 AccessTable VisibleTo(const rpc::Request& request, const AccessTable& table) {
   if (request.Check(Right::kOperate, rpc::kCluster).ok()) return table;
   AccessTable own;

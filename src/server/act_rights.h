@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "admin/act_table.h"
 #include "metastore/paxos/directory.h"
 #include "rpc/message.h"
 
@@ -11,6 +12,7 @@ namespace vlog::server {
 
 // Whoever has any right on a log may see its chain.
 Status MayLook(const rpc::Request& request, const std::string& log);
+Status CheckRight(const rpc::Request& request, ActRight right, const std::string& log);
 // All rules for operators; for others those that are about them.
 metastore::AccessTable VisibleTo(const rpc::Request& request, const metastore::AccessTable& table);
 // Without logs that he may not see.

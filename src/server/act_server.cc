@@ -29,43 +29,53 @@ ActServer::ActServer(env::Env& env, rpc::Dispatcher& dispatcher, Audit& audit, O
       stop_(env.scheduler()),
       idle_(env.scheduler()),
       tasks_(env.scheduler()) {
-  Register(kReadChainMethod, Access::kRead, &ActServer::ReadChain);
-  Register(kListLogsMethod, Access::kAnybody, &ActServer::ListLogs);
-  Register(kHelpMethod, Access::kAppend, &ActServer::Help);
-  Register(kTrimMethod, Access::kTrim, &ActServer::Trim);
-  Register(kReconfigureMethod, Access::kReconfigure, &ActServer::Reconfigure);
+  Register(kReadChainMethod, Access::kRead);
+  Register(kListLogsMethod, Access::kAnybody);
+  Register(kHelpMethod, Access::kAppend);
+  Register(kTrimMethod, Access::kTrim);
+  Register(kReconfigureMethod, Access::kReconfigure);
   // Both tell everybody what concerns him, and change things for operators only.
-  Register(kMembersActMethod, Access::kAnybody, &ActServer::ChangeMembers);
-  Register(kAccessMethod, Access::kAnybody, &ActServer::ChangeAccess);
-  Register(kEngineMethod, Access::kOperate, &ActServer::ChangeEngine);
-  Register(kKeepMethod, Access::kRead, &ActServer::AnswerKeep);
+  Register(kMembersActMethod, Access::kAnybody);
+  Register(kAccessMethod, Access::kAnybody);
+  Register(kEngineMethod, Access::kOperate);
+  Register(kKeepMethod, Access::kRead);
 }
 
 ActServer::~ActServer() {
   for (rpc::Method method : methods_) dispatcher_.Unregister(method);
 }
 
-void ActServer::Register(rpc::Method method, Access access, Act act) {
+void ActServer::Register(rpc::Method method, Access access) {
   methods_.push_back(method);
-  dispatcher_.RegisterTask(
-      method, access, [this, act](rpc::Request request) { return Run(std::move(request), act); });
+  dispatcher_.RegisterTask(method, access,
+                           [this](rpc::Request request) { return Run(std::move(request)); });
 }
 
-Task<StatusOr<rpc::Message>> ActServer::Run(rpc::Request request, Act act) {
+Task<StatusOr<rpc::Message>> ActServer::Run(rpc::Request request) {
   StatusOr<ActRequest> asked = DecodeActRequest(request);
   VLOG_CO_RETURN_IF_ERROR(asked);
-  std::optional<Audit::Entry> entry = Audit::Describe(request.method, *asked);
+  const ActRow* row = FindAct(request.method, *asked);
+  if (row == nullptr) {
+    co_return WithCauses(
+        absl::InvalidArgumentError("this node does not know the request; upgrade the node"),
+        kCauseMalformedRequest);
+  }
+  std::optional<Audit::Entry> entry = Audit::Describe(*row, *asked);
   if (entry) entry->request = FieldsText(*asked);
   const rpc::Method method = request.method;
   std::shared_ptr<const rpc::Peer> peer = request.peer;
-  StatusOr<ActReply> reply = NotYet();
+  StatusOr<ActReply> reply;
   std::string cut_off = options_.cut_off ? options_.cut_off() : "";
   if (!cut_off.empty()) {
     reply = absl::UnavailableError(cut_off);  // the client asks another node at once
-  } else if (peers_ != nullptr && !stopping_) {
+  } else if (peers_ == nullptr || stopping_) {
+    reply = NotYet();
+  } else if (Status may = CheckRight(request, row->right, LogOf(*row, *asked)); !may.ok()) {
+    reply = std::move(may);
+  } else {
     if (store_ == nullptr) Open();
     ++running_;
-    Task<StatusOr<ActReply>> task = (this->*act)(std::move(request), *std::move(asked));
+    Task<StatusOr<ActReply>> task = Dispatch(row->handler, std::move(request), *std::move(asked));
     reply = co_await std::move(task);
     --running_;
     idle_.NotifyAll();
@@ -75,6 +85,57 @@ Task<StatusOr<rpc::Message>> ActServer::Run(rpc::Request request, Act act) {
   VLOG_CO_RETURN_IF_ERROR(reply);
   co_return Encode(*reply);
 }
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic error "-Wswitch"
+ActServer::Answer ActServer::Dispatch(ActHandler handler, rpc::Request request, ActRequest act) {
+  switch (handler) {
+    case ActHandler::kReadChain:
+      return ReadChain(std::move(request), std::move(act));
+    case ActHandler::kListLogs:
+      return ListLogs(std::move(request), std::move(act));
+    case ActHandler::kHelp:
+      return Help(std::move(request), std::move(act));
+    case ActHandler::kClaim:
+      return Claim(std::move(request), std::move(act));
+    case ActHandler::kTrim:
+      return Trim(std::move(act));
+    case ActHandler::kSwap:
+      return Swap(request.Who(), std::move(act));
+    case ActHandler::kCreate:
+      return Create(request.Who(), std::move(act));
+    case ActHandler::kDelete:
+      return Delete(request.Who(), std::move(act));
+    case ActHandler::kRehome:
+      return Rehome(request.Who(), std::move(act));
+    case ActHandler::kPropose:
+      return Propose(std::move(act));
+    case ActHandler::kReadCatalog:
+      return ReadCatalog(std::move(request));
+    case ActHandler::kReadVoters:
+      return ReadVoters(std::move(act));
+    case ActHandler::kChangeVoters:
+      return ChangeVoters(std::move(act));
+    case ActHandler::kChangeMembers:
+      return ChangeMembers(std::move(request), std::move(act));
+    case ActHandler::kPurgeNames:
+      return Purge(std::move(act.logs));
+    case ActHandler::kReadAccess:
+      return ReadAccess(std::move(request));
+    case ActHandler::kChangeAccess:
+      return ChangeAccess(std::move(request), std::move(act));
+    case ActHandler::kCheckEngine:
+      return ChangeEngine(metastore::EngineStep::kCheck, std::move(act));
+    case ActHandler::kAttachEngine:
+      return ChangeEngine(metastore::EngineStep::kAttach, std::move(act));
+    case ActHandler::kDetachEngine:
+      return ChangeEngine(metastore::EngineStep::kDetach, std::move(act));
+    case ActHandler::kKeep:
+      break;
+  }
+  return AnswerKeep(std::move(request), std::move(act));
+}
+#pragma GCC diagnostic pop
 
 void ActServer::Begin(rpc::Peers& peers, loglets::LogletFactory& factory, ActOptions acts) {
   peers_ = &peers;
@@ -174,13 +235,11 @@ metastore::Act ActServer::NewAct(const rpc::Request& request, std::string what,
 // ---- chains ----
 
 Task<StatusOr<ActReply>> ActServer::ReadChain(rpc::Request request, ActRequest act) {
-  Status may = MayLook(request, act.log);
-  VLOG_CO_RETURN_IF_ERROR(may);
   StatusOr<metastore::Versioned> read;
   if (act.wait > Duration(0)) {
     Instant until = env_.scheduler().Now() + act.wait;
     read = co_await store_->AwaitNewer(act.log, act.version, until);
-    may = MayLook(request, act.log);  // it may be long ago
+    const Status may = MayLook(request, act.log);  // it may be long ago
     VLOG_CO_RETURN_IF_ERROR(may);
   } else if (act.may_be_old) {
     read = co_await store_->ReadKnown(act.log);
@@ -203,11 +262,8 @@ Task<StatusOr<ActReply>> ActServer::ReadChain(rpc::Request request, ActRequest a
 }
 
 Task<StatusOr<ActReply>> ActServer::Help(rpc::Request request, ActRequest act) {
-  if (act.what == What::kClaim) co_return co_await Claim(std::move(request), std::move(act));
-  Status may = request.Check(act.log);
   // Who only reads does not end a segment; but where a swap was left half done, it is finished.
-  bool reads = !may.ok() && request.Check(Right::kRead, act.log).ok();
-  if (!may.ok() && !reads) co_return may;
+  const bool reads = !request.Check(Right::kAppend, act.log).ok();
   if (!act.segment)
     co_return absl::InvalidArgumentError("the recovery request names no segment to replace");
   auto log = co_await logs_->Open(act.log, act.born);
@@ -228,9 +284,6 @@ Task<StatusOr<ActReply>> ActServer::Help(rpc::Request request, ActRequest act) {
 
 // The caller chooses neither the nodes nor the name.
 Task<StatusOr<ActReply>> ActServer::Claim(rpc::Request request, ActRequest act) {
-  Status may = request.Check(act.log);
-  if (may.ok()) may = request.Check(Right::kOwn, act.log);
-  VLOG_CO_RETURN_IF_ERROR(may);
   if (!act.segment || act.claim == 0)
     co_return absl::InvalidArgumentError(
         "the writer's request to own a ledger lacks the segment or the request's ID");
@@ -272,11 +325,9 @@ Task<Status> ActServer::HelpOnce(std::shared_ptr<virtuallog::SharedLog> log, Seg
   co_return helped;
 }
 
-Task<StatusOr<ActReply>> ActServer::Trim(rpc::Request request, ActRequest act) {
+Task<StatusOr<ActReply>> ActServer::Trim(ActRequest act) {
   bool looks = act.what == What::kLook;
   const bool plans = looks && act.only_plan;
-  Status may = looks && !plans ? MayLook(request, act.log) : request.Check(act.log);
-  VLOG_CO_RETURN_IF_ERROR(may);
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
   Task<StatusOr<Lsn>> task = plans              ? (*log)->LimitTrim(kMaxLsn)
@@ -289,103 +340,6 @@ Task<StatusOr<ActReply>> ActServer::Trim(rpc::Request request, ActRequest act) {
   ActReply reply;
   reply.lsn = *point;
   reply.done = plans;
-  co_return std::move(reply);
-}
-
-// ---- reconfigurations ----
-
-Task<StatusOr<ActReply>> ActServer::Reconfigure(rpc::Request request, ActRequest act) {
-  Status may = request.Check(act.log);
-  VLOG_CO_RETURN_IF_ERROR(may);
-  std::string who = request.Who();
-  if (act.what == What::kPropose) co_return co_await Propose(std::move(act));
-  if (act.what == What::kRehome) co_return co_await Rehome(std::move(who), std::move(act));
-  if (act.what == What::kCreate) co_return co_await Create(std::move(who), std::move(act));
-  if (act.what == What::kDelete) co_return co_await Delete(std::move(who), std::move(act));
-  co_return co_await Swap(std::move(who), std::move(act));
-}
-
-Task<StatusOr<ActReply>> ActServer::Swap(std::string who, ActRequest act) {
-  auto log = co_await logs_->Open(act.log, act.born);
-  VLOG_CO_RETURN_IF_ERROR(log);
-  ActReply reply;
-  virtuallog::ReconfigureRequest request;
-  request.kind = std::move(act.kind);
-  request.reason = std::move(act.reason);
-  request.placement = std::move(act.placement);
-  request.replaces = act.segment;
-  request.repair = act.repair;
-  request.allow_fewer_copies = act.allow_fewer_copies;
-  request.policy = std::move(act.policy);
-  request.who = std::move(who);
-  request.times = &reply.times;
-  Status done = co_await (*log)->Reconfigure(std::move(request));
-  VLOG_CO_RETURN_IF_ERROR(done);
-  co_return std::move(reply);
-}
-
-Task<StatusOr<ActReply>> ActServer::Create(std::string who, ActRequest act) {
-  virtuallog::OpenOptions options;
-  options.create_with_kind = std::move(act.kind);
-  options.create_placement = std::move(act.placement);
-  if (act.policy) options.create_policy = *std::move(act.policy);
-  options.who = std::move(who);
-  options.create_condition = act.condition;
-  StatusOr<std::unique_ptr<virtuallog::SharedLog>> made =
-      co_await virtuallog::SharedLog::Open(env_, *store_, *factory_, act.log, std::move(options));
-  VLOG_CO_RETURN_IF_ERROR(made);
-  co_await (*made)->Close();
-  co_return ActReply();
-}
-
-Task<StatusOr<ActReply>> ActServer::Delete(std::string who, ActRequest act) {
-  virtuallog::DeleteOrder order;
-  order.reason = std::move(act.reason);
-  order.unsealed = act.unsealed;
-  order.born = act.born;
-  order.who = std::move(who);
-  Status deleted =
-      co_await virtuallog::SharedLog::Delete(env_, *store_, *factory_, act.log, std::move(order));
-  VLOG_CO_RETURN_IF_ERROR(deleted);
-  co_return ActReply();
-}
-
-Task<StatusOr<ActReply>> ActServer::Rehome(std::string who, ActRequest act) {
-  if (!act.segment)
-    co_return absl::InvalidArgumentError("the re-replication request names no segment");
-  auto log = co_await logs_->Open(act.log, act.born);
-  VLOG_CO_RETURN_IF_ERROR(log);
-  virtuallog::RehomeOrder order{*act.segment, std::move(act.reason), std::move(who)};
-  order.fewest_replicas = act.fewest_replicas;
-  order.grow = act.grow;
-  order.replace_silent = !act.keep_silent;
-  order.only_plan = act.only_plan;
-  order.condition = act.condition;
-  order.give_up = [this] { return stopping_; };
-  StatusOr<virtuallog::RehomeReport> report = co_await (*log)->Rehome(std::move(order));
-  VLOG_CO_RETURN_IF_ERROR(report);
-  ActReply reply;
-  reply.done = report->changed;
-  reply.least_copies = report->least_copies;
-  reply.bytes_copied = report->bytes;
-  reply.text = std::move(report->what);
-  co_return std::move(reply);
-}
-
-Task<StatusOr<ActReply>> ActServer::Propose(ActRequest act) {
-  StatusOr<loglets::LogletKind*> kind = factory_->Find(act.kind);
-  VLOG_CO_RETURN_IF_ERROR(kind);
-  loglets::ProposeRequest propose;
-  propose.wish = std::move(act.placement);
-  propose.spread = loglets::SpreadOf(act.log, store_->known_logs());
-  if (act.policy) propose.policy = *std::move(act.policy);
-  propose.current = std::move(act.current);
-  propose.previous_kind = std::move(act.previous_kind);
-  propose.previous_params = std::move(act.previous_params);
-  StatusOr<std::string> params = co_await (*kind)->ProposeParams(std::move(propose));
-  VLOG_CO_RETURN_IF_ERROR(params);
-  ActReply reply;
-  reply.text = *std::move(params);
   co_return std::move(reply);
 }
 

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "admin/act_wire.h"
+#include "admin/act_table.h"
 #include "admin/node_status.h"
 #include "async/task_group.h"
 #include "keep/keepers.h"
@@ -73,24 +73,28 @@ class ActServer final : public virtuallog::KeepService {
   std::vector<KeptStatus> kept_logs() const;
 
  private:
-  using Act = Task<StatusOr<ActReply>> (ActServer::*)(rpc::Request request, ActRequest act);
-  void Register(rpc::Method method, rpc::Access access, Act act);
-  Task<StatusOr<rpc::Message>> Run(rpc::Request request, Act act);
+  using Answer = Task<StatusOr<ActReply>>;
+  void Register(rpc::Method method, rpc::Access access);
+  // Checks the right of the request's row, and writes its line of the audit trail.
+  Task<StatusOr<rpc::Message>> Run(rpc::Request request);
+  Answer Dispatch(ActHandler handler, rpc::Request request, ActRequest act);
 
-  Task<StatusOr<ActReply>> ReadChain(rpc::Request request, ActRequest act);
-  Task<StatusOr<ActReply>> ListLogs(rpc::Request request, ActRequest act);
-  Task<StatusOr<ActReply>> Help(rpc::Request request, ActRequest act);
-  Task<StatusOr<ActReply>> Trim(rpc::Request request, ActRequest act);
-  Task<StatusOr<ActReply>> Reconfigure(rpc::Request request, ActRequest act);
-  Task<StatusOr<ActReply>> ChangeMembers(rpc::Request request, ActRequest act);
-  Task<StatusOr<ActReply>> ChangeAccess(rpc::Request request, ActRequest act);
-  Task<StatusOr<ActReply>> Purge(std::vector<std::string> logs);
-  Task<StatusOr<ActReply>> ChangeEngine(rpc::Request request, ActRequest act);
-  Task<StatusOr<ActReply>> AnswerKeep(rpc::Request request, ActRequest act);
+  Answer ReadChain(rpc::Request request, ActRequest act);
+  Answer ListLogs(rpc::Request request, ActRequest act);
+  Answer Help(rpc::Request request, ActRequest act);
+  Answer Trim(ActRequest act);
+  Answer ReadCatalog(rpc::Request request);
+  Answer ReadVoters(ActRequest act);
+  Answer ChangeVoters(ActRequest act);
+  Answer ChangeMembers(rpc::Request request, ActRequest act);
+  Answer ReadAccess(rpc::Request request);
+  Answer ChangeAccess(rpc::Request request, ActRequest act);
+  Answer Purge(std::vector<std::string> logs);
+  Answer ChangeEngine(metastore::EngineStep step, ActRequest act);
+  Answer AnswerKeep(rpc::Request request, ActRequest act);
   void MakeKeepers();
   Task<StatusOr<virtuallog::KeepReply>> Probe(virtuallog::KeepRequest request);
 
-  // Those of Reconfigure().
   Task<StatusOr<ActReply>> Swap(std::string who, ActRequest act);
   Task<StatusOr<ActReply>> Create(std::string who, ActRequest act);
   Task<StatusOr<ActReply>> Delete(std::string who, ActRequest act);

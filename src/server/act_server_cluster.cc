@@ -62,61 +62,56 @@ Task<StatusOr<ActReply>> ActServer::Purge(std::vector<std::string> logs) {
   co_return std::move(reply);
 }
 
-Task<StatusOr<ActReply>> ActServer::ChangeMembers(rpc::Request request, ActRequest act) {
+ActServer::Answer ActServer::ReadCatalog(rpc::Request request) {
+  StatusOr<std::shared_ptr<const Directory>> read = co_await store_->ReadSharedDirectory();
+  VLOG_CO_RETURN_IF_ERROR(read);
   ActReply reply;
-  if (act.what == What::kLook) {
-    StatusOr<std::shared_ptr<const Directory>> read = co_await store_->ReadSharedDirectory();
-    VLOG_CO_RETURN_IF_ERROR(read);
-    reply.value = metastore::EncodeDirectory(VisibleTo(request, **read));
-    co_return std::move(reply);
-  }
-  if (act.what == What::kAcceptors) {
-    Status may = act.log == metastore::kDirectoryLog ? absl::OkStatus() : MayLook(request, act.log);
-    VLOG_CO_RETURN_IF_ERROR(may);
-    StatusOr<metastore::Anchor> anchor = co_await store_->ReadAcceptors(act.log);
-    VLOG_CO_RETURN_IF_ERROR(anchor);
-    reply.version = anchor->version;
-    reply.acceptors = std::move(anchor->acceptors);
-    co_return std::move(reply);
-  }
-  Status may = request.Check(Right::kOperate, rpc::kCluster);
-  VLOG_CO_RETURN_IF_ERROR(may);
-  if (act.what == What::kDelete) co_return co_await Purge(std::move(act.logs));
-  if (act.what == What::kChangeAcceptors) {
-    StatusOr<Version> changed =
-        co_await store_->ChangeAcceptors(act.log, std::move(act.acceptors), act.version);
-    VLOG_CO_RETURN_IF_ERROR(changed);
-    reply.version = *changed;
-    co_return std::move(reply);
-  }
+  reply.value = metastore::EncodeDirectory(VisibleTo(request, **read));
+  co_return std::move(reply);
+}
+
+ActServer::Answer ActServer::ReadVoters(ActRequest act) {
+  StatusOr<metastore::Anchor> anchor = co_await store_->ReadAcceptors(act.log);
+  VLOG_CO_RETURN_IF_ERROR(anchor);
+  ActReply reply;
+  reply.version = anchor->version;
+  reply.acceptors = std::move(anchor->acceptors);
+  co_return std::move(reply);
+}
+
+ActServer::Answer ActServer::ChangeVoters(ActRequest act) {
+  StatusOr<Version> changed =
+      co_await store_->ChangeAcceptors(act.log, std::move(act.acceptors), act.version);
+  VLOG_CO_RETURN_IF_ERROR(changed);
+  ActReply reply;
+  reply.version = *changed;
+  co_return std::move(reply);
+}
+
+ActServer::Answer ActServer::ChangeMembers(rpc::Request request, ActRequest act) {
   metastore::Act record = NewAct(request, metastore::ToString(act.members), std::move(act.reason));
   bool proven = request.peer != nullptr && request.peer->certificate != nullptr;
   if (proven) act.members.act = std::move(record);
   act.members.condition = act.condition;
   Status changed = co_await store_->ChangeMembers(std::move(act.members));
   VLOG_CO_RETURN_IF_ERROR(changed);
-  co_return std::move(reply);
+  co_return ActReply();
 }
 
-Task<StatusOr<ActReply>> ActServer::ChangeEngine(rpc::Request request, ActRequest act) {
-  Status done = request.Check(Right::kOperate, rpc::kCluster);
-  VLOG_CO_RETURN_IF_ERROR(done);
-  auto step = metastore::EngineStep::kAttach;
-  if (act.what == What::kLook) step = metastore::EngineStep::kCheck;
-  if (act.what == What::kDelete) step = metastore::EngineStep::kDetach;
-  done = co_await store_->ChangeEngine(step, EngineId(act.version.value()));
+ActServer::Answer ActServer::ChangeEngine(metastore::EngineStep step, ActRequest act) {
+  const Status done = co_await store_->ChangeEngine(step, EngineId(act.version.value()));
   VLOG_CO_RETURN_IF_ERROR(done);
   co_return ActReply();
 }
 
-Task<StatusOr<ActReply>> ActServer::ChangeAccess(rpc::Request request, ActRequest act) {
-  if (act.what != What::kLook) {
-    Status may = request.Check(Right::kOperate, rpc::kCluster);
-    VLOG_CO_RETURN_IF_ERROR(may);
-    metastore::Act record = NewAct(request, metastore::ToString(act.access), std::move(act.reason));
-    Status changed = co_await store_->ChangeAccess(std::move(act.access), std::move(record));
-    VLOG_CO_RETURN_IF_ERROR(changed);
-  }
+ActServer::Answer ActServer::ChangeAccess(rpc::Request request, ActRequest act) {
+  metastore::Act record = NewAct(request, metastore::ToString(act.access), std::move(act.reason));
+  Status changed = co_await store_->ChangeAccess(std::move(act.access), std::move(record));
+  VLOG_CO_RETURN_IF_ERROR(changed);
+  co_return co_await ReadAccess(std::move(request));
+}
+
+ActServer::Answer ActServer::ReadAccess(rpc::Request request) {
   StatusOr<std::shared_ptr<const Directory>> read = co_await store_->ReadSharedDirectory();
   VLOG_CO_RETURN_IF_ERROR(read);
   ActReply reply;

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "loglets/sequencer/sequencer_kind.h"
-#include "server/act_rights.h"
 #include "server/act_server.h"
 
 namespace vlog::server {
@@ -13,24 +12,6 @@ using virtuallog::KeepReply;
 using virtuallog::KeepRequest;
 
 constexpr Duration kProbePatience = std::chrono::seconds(30);
-
-Status MayKeep(const rpc::Request& request, const KeepRequest& keep) {
-  switch (keep.what) {
-    case KeepRequest::What::kRead:
-    case KeepRequest::What::kExplain:
-    case KeepRequest::What::kFiles:
-    case KeepRequest::What::kVerify:
-      return request.Check(rpc::Right::kRead, keep.log);
-    case KeepRequest::What::kDescribe:
-      return keep.force ? request.Check(rpc::Right::kAppend, keep.log) : MayLook(request, keep.log);
-    case KeepRequest::What::kArchiveSoon:
-      return request.Check(rpc::Right::kAppend, keep.log);
-    case KeepRequest::What::kSetRetention:
-      return request.Check(rpc::Right::kTrim, keep.log);
-    default:
-      return request.Check(rpc::Right::kOperate, rpc::kCluster);
-  }
-}
 
 Task<StatusOr<std::string>> EncodedAccess(metastore::ClusterMetastore* store) {
   auto directory = co_await store->ReadSharedDirectory();
@@ -77,8 +58,6 @@ Task<StatusOr<KeepReply>> ActServer::Serve(KeepRequest request) {
 
 Task<StatusOr<ActReply>> ActServer::AnswerKeep(rpc::Request request, ActRequest act) {
   KeepRequest keep = act.keep.value_or(KeepRequest());
-  Status may = MayKeep(request, keep);
-  VLOG_CO_RETURN_IF_ERROR(may);
   keep.who = request.Who();
   keep.condition = act.condition;
   bool probes = keep.what == KeepRequest::What::kProbe;

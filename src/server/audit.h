@@ -8,7 +8,7 @@
 #include <utility>
 
 #include <optional>
-#include "admin/act_wire.h"
+#include "admin/act_table.h"
 #include "async/scheduler.h"
 #include "rpc/message.h"
 #include "server/log.h"
@@ -33,7 +33,7 @@ class Audit {
     std::string request = {};  // see audit_fields.h
     std::string result = {};
   };
-  static std::optional<Entry> Describe(rpc::Method method, const ActRequest& act);
+  static std::optional<Entry> Describe(const ActRow& row, const ActRequest& act);
   // One line for each such request, also a refused one.
   void Acts(const rpc::Peer& peer, const Entry& entry, const Status& outcome);
 

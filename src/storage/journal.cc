@@ -148,6 +148,7 @@ Task<void> Journal::WriteNextGroup(bool mark_only) {
                     bytes + EntryFrameBytes(queue_.front().entry) > group_limit_->bytes();
   const Instant began = env_.scheduler().Now();
   Status written = co_await file_->WriteTail(at.offset, std::move(data));
+  if (written.ok()) written = CheckNotRemoved();
   if (written.ok()) {
     mark_due_ = !group.empty() || !unmarked_.empty();
     group_limit_->Wrote(bytes, full, env_.scheduler().Now() - began);

@@ -160,6 +160,7 @@ class Journal {
   Task<void> DeliverLoop();
   void Deliver();
   void RefuseLowest(std::vector<Pending> group, const Status& why);
+  Status CheckNotRemoved();  // of the active file; it looks at most once a second
   void StopForGood(std::vector<Pending> group, const Status& why);
 
   // Housekeeping; in housekeeping.cc.
@@ -196,8 +197,9 @@ class Journal {
   uint64_t capacity_ = 0;            // of the active segment
   JournalPosition write_end_;        // where the next group goes
   JournalPosition last_end_;         // where the last group ended, maybe in the segment before
-  bool mark_due_ = false;            // no durable group header calls the last entries synced
-  std::set<StreamId> unmarked_;      // streams that moved since the last mark
+  Instant check_links_at_;
+  bool mark_due_ = false;        // no durable group header calls the last entries synced
+  std::set<StreamId> unmarked_;  // streams that moved since the last mark
   std::deque<Pending> queue_;
   uint64_t queued_bytes_ = 0;
   std::unique_ptr<GroupLimit> group_limit_;

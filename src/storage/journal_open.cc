@@ -179,4 +179,13 @@ Task<Status> Journal::WriteMeta(std::optional<JournalPosition> clean_end) {
   co_return co_await meta_->Write(EncodeMeta(meta));
 }
 
+Status Journal::CheckNotRemoved() {
+  const Instant now = env_.scheduler().Now();
+  if (now < check_links_at_) return absl::OkStatus();
+  check_links_at_ = now + std::chrono::seconds(1);
+  if (!file_->IsRemoved()) return absl::OkStatus();
+  return absl::InternalError("the journal file " + contents_.files.DataNameOf(write_end_.segment) +
+                             " in " + env_.disk().RootName() + " was removed while it was written");
+}
+
 }  // namespace vlog::storage

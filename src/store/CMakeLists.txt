@@ -1,6 +1,6 @@
 # The blocking layer. Appends and proposals pass through the first library, which is optimized.
 vlog_library(blocking
-  SOURCES blocking_log.cc blocking_replica.cc call.cc log_session.cc replica_handle.cc store_loop.cc
+  SOURCES blocking_log.cc blocking_replica.cc call.cc log_session.cc ops.cc replica_handle.cc store_loop.cc
           store_loop_close.cc
   DEPS vlog_env_real vlog_smr
   ALIASES smr_blocking)

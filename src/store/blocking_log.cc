@@ -1,6 +1,6 @@
 #include "store/blocking_log.h"
 
-#include "store/repeated_trim.h"
+#include "store/ops.h"
 #include "store/write_run.h"
 
 namespace vlog::blocking {
@@ -46,15 +46,10 @@ Task<StatusOr<LogRead>> ReadRecords(Task<StatusOr<virtuallog::ReadItem>> reading
   co_return std::move(result);
 }
 
-StatusOr<Lsn> RunTrim(StoreLoop& loop, LogSession* session, Lsn to, bool force) {
-  const RepeatedTrim trim(session->log.name(), to, force);
-  return loop.Run<StatusOr<Lsn>>(trim.op(), [session, trim] { return trim(session->log); });
-}
-
 }  // namespace
 
 BlockingLog::BlockingLog(std::shared_ptr<StoreLoop> loop, LogSession* session, bool owns_store)
-    : loop_(std::move(loop)), session_(session), owns_store_(owns_store) {}
+    : loop_(std::move(loop)), session_(session), held_(session->Hold()), owns_store_(owns_store) {}
 
 BlockingLog::~BlockingLog() {
   Status closed = Close();  // whoever wants to know calls Close()
@@ -64,8 +59,15 @@ template <typename R, typename Make>
 R BlockingLog::Run(Late late, const char* doing, Make make) {
   if (*closed_) return StoreLoop::ClosedError();
   return loop_->Run<R>(
-      Op(late, doing, session_->log.name()),
+      Op(late, doing).On(*session_),
       [session = session_, make = std::move(make)]() mutable { return make(*session); });
+}
+
+template <typename Call>
+auto BlockingLog::Run(Call call) {
+  using Result = typename Call::Result;
+  if (*closed_) return Result(StoreLoop::ClosedError());
+  return loop_->Run<Result>(call.op, std::move(call.attempt));
 }
 
 StatusOr<Lsn> BlockingLog::Append(std::string_view payload) {
@@ -112,63 +114,40 @@ StatusOr<LogRead> BlockingLog::Read(Lsn from, size_t max_bytes, Duration patienc
 std::future<StatusOr<LogRead>> BlockingLog::ReadAsync(Lsn from, size_t max_bytes,
                                                       Duration patience) {
   return loop_->Call<StatusOr<LogRead>>(
-      Op::Read(session_->log.name(), patience), [=, session = session_, closed = closed_] {
+      Op::Read(*session_, patience), [=, session = session_, closed = closed_] {
         return ReadRecords(session->Read(from, max_bytes, patience, closed));
       });
 }
 
-StatusOr<Lsn> BlockingLog::Tail() {
-  return Run<StatusOr<Lsn>>(Late::kFailed, "reading the tail of log",
-                            [](LogSession& session) { return session.log.CheckTail(); });
-}
+StatusOr<Lsn> BlockingLog::Tail() { return Run(ops::Tail(session_)); }
 
-StatusOr<Lsn> BlockingLog::Trim(Lsn to) {
-  return *closed_ ? StoreLoop::ClosedError() : RunTrim(*loop_, session_, to, /*force=*/false);
-}
+StatusOr<Lsn> BlockingLog::Trim(Lsn to) { return Run(ops::Trim(session_, to, /*force=*/false)); }
 
 Status BlockingLog::Reconfigure(const std::string& kind, const std::string& reason) {
-  return Run<Status>(Late::kOnce, "reconfiguring log",
-                     [=](LogSession& session) { return session.log.Reconfigure(kind, reason); });
+  return Run(ops::Reconfigure(session_, kind, reason, /*force=*/false));
 }
 
 StatusOr<Lsn> BlockingLog::ForceTrim(Lsn to) {
-  return *closed_ ? StoreLoop::ClosedError() : RunTrim(*loop_, session_, to, /*force=*/true);
+  return Run(ops::Trim(session_, to, /*force=*/true));
 }
 
 Status BlockingLog::ForceReconfigure(const std::string& kind, const std::string& reason) {
-  return Run<Status>(Late::kOnce, "reconfiguring log", [=](LogSession& session) {
-    return session.log.ForceReconfigure(kind, reason);
-  });
+  return Run(ops::Reconfigure(session_, kind, reason, /*force=*/true));
 }
 
-Status BlockingLog::SealLog(const std::string& reason) {
-  return Run<Status>(Late::kRepeatable, "sealing log",
-                     [=](LogSession& session) { return session.log.SealLog(reason); });
-}
+Status BlockingLog::SealLog(const std::string& reason) { return Run(ops::Seal(session_, reason)); }
 
 Status BlockingLog::SetRetention(virtuallog::Retention retention) {
-  return Run<Status>(Late::kRepeatable, "setting the retention of log",
-                     [request = RequestToSet(retention, /*force=*/false)](LogSession& session) {
-                       return session.log.ChangeSettings(request);
-                     });
+  return Run(ops::SetRetention(session_, retention));
 }
 
 Status BlockingLog::SetArchive(const virtuallog::ArchiveOptions& options) {
-  return Run<Status>(Late::kRepeatable, "setting the archive of log",
-                     [request = RequestToSet(options, /*force=*/false)](LogSession& session) {
-                       return session.log.ChangeSettings(request);
-                     });
+  return Run(ops::SetArchive(session_, options));
 }
 
-StatusOr<Lsn> BlockingLog::LsnAt(WallTime time) {
-  return Run<StatusOr<Lsn>>(Late::kFailed, "finding a time in log",
-                            [=](LogSession& session) { return session.log.LsnAt(time); });
-}
+StatusOr<Lsn> BlockingLog::LsnAt(WallTime time) { return Run(ops::LsnAt(session_, time)); }
 
-StatusOr<Lsn> BlockingLog::ArchiveNow() {
-  return Run<StatusOr<Lsn>>(Late::kRepeatable, "archiving log",
-                            [](LogSession& session) { return session.log.ArchiveNow(); });
-}
+StatusOr<Lsn> BlockingLog::ArchiveNow() { return Run(ops::ArchiveNow(session_)); }
 
 Status BlockingLog::Close() {
   *closed_ = true;

@@ -46,7 +46,8 @@ struct LogRead {
 // Errors are those of virtuallog::SharedLog and its handles; after Close() kCancelled.
 //
 // Calls wait out an outage. With a `patience`, none takes longer, apart from the wait of Read().
-// What has effects and is not done by then ends in kUnknown: it goes on, and may still be done.
+// What has effects and is not done by then ends in kUnknown, and may still be done. An append goes
+// on, whereas any other call sends no further request.
 class BlockingLog {
  public:
   // For the functions that open one. With `owns_store`, closing the log closes its store.
@@ -95,9 +96,12 @@ class BlockingLog {
  private:
   template <typename R, typename Make>
   R Run(Late late, const char* doing, Make make);
+  template <typename Call>
+  auto Run(Call call);
 
   const std::shared_ptr<StoreLoop> loop_;
   LogSession* const session_;
+  const std::shared_ptr<void> held_;  // keeps the session after a deletion of its log
   const bool owns_store_;
   const std::shared_ptr<std::atomic<bool>> closed_ = std::make_shared<std::atomic<bool>>(false);
 };

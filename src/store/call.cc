@@ -28,6 +28,7 @@ StoreCall::StoreCall(StoreLoop& loop, Op op) : loop_(loop), op_(std::move(op)) {
   const std::optional<Duration> timeout = loop.TimeoutOf(op_);
   if (timeout) deadline_ = loop.scheduler().Now() + *timeout + op_.wait;
   if (op_.retries()) retry_until_ = timeout ? deadline_ : loop.DefaultDeadline();
+  if (op_.gate != nullptr) op_.gate->retry_until = retry_until_;
 }
 
 std::shared_ptr<StoreCall> StoreCall::Begin(StoreLoop& loop, Op op,

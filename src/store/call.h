@@ -2,12 +2,11 @@
 #ifndef VLOG_STORE_CALL_H_
 #define VLOG_STORE_CALL_H_
 
-#include <atomic>
 #include <memory>
 #include <string>
 
 #include "async/scheduler.h"
-#include "base/condition.h"
+#include "base/effect_gate.h"
 #include "store/log_session.h"
 
 namespace vlog::blocking {
@@ -21,33 +20,11 @@ inline constexpr Duration kDefaultWait = std::chrono::seconds(30);
 enum class Late {
   kFailed,      // it has no effects: it is retried until then, and fails
   kWait,        // it has none and retries by itself: it fails after its own wait and the timeout
-  kUnknown,     // it has effects: it ends in kUnknown, and goes on
+  kUnknown,     // it has effects: it ends in kUnknown, and what it has sent goes on
   kRepeatable,  // the same, but it is retried during an outage, since its attempts are conditional
   kOnce,        // the same, but only while it certainly had no effect
   kWrite,       // it has effects, and keeps its own deadline
   kNever,       // it is awaited however long it takes
-};
-
-// An attempt outlives the timeout of its call. It first reads what it is going to change, and then
-// passes this gate. So it never chooses its target after the caller has gone on. Thread-safe.
-class EffectGate {
- public:
-  // False: the call has ended, so nothing may be changed.
-  bool Pass() { return Settle(State::kPassed); }
-  // False: the change has begun.
-  bool Close() { return Settle(State::kClosed); }
-  [[nodiscard]] bool passed() const { return state_ == State::kPassed; }
-
-  Condition creation;  // of the loop's thread; see OpenOptions::attempts
-
- private:
-  enum class State { kOpen, kPassed, kClosed };
-  bool Settle(State wanted) {
-    State found = State::kOpen;
-    return state_.compare_exchange_strong(found, wanted) || found == wanted;
-  }
-
-  std::atomic<State> state_ = State::kOpen;
 };
 
 struct Op {
@@ -57,15 +34,24 @@ struct Op {
       : late(late), doing(doing), name(std::move(name)), wait(wait) {}
 
   // A read that waits for new records.
-  static Op Read(std::string log, Duration wait) {
-    return {wait > Duration(0) ? Late::kWait : Late::kFailed, "reading log", std::move(log), wait};
+  static Op Read(const LogSession& session, Duration wait) {
+    return Op(wait > Duration(0) ? Late::kWait : Late::kFailed, "reading log", "", wait)
+        .On(session);
   }
 
-  // With Late::kFailed, it is a read that becomes a write if it passes its gate.
-  static Op Gated(Late late, const char* doing, std::string name) {
+  // An administrative call, whose gate closes when it ends. With Late::kFailed, it is a read that
+  // becomes a write if it passes the gate.
+  static Op Gated(Late late, const char* doing, std::string name = "") {
     Op op(late, doing, std::move(name));
     op.gate = std::make_shared<EffectGate>();
     return op;
+  }
+
+  // Names the session's log, and keeps it from being freed until the call and its attempts end.
+  [[nodiscard]] Op On(const LogSession& session) && {
+    name = session.log.name();
+    log = session.Hold();
+    return std::move(*this);
   }
 
   [[nodiscard]] bool writes() const {
@@ -85,7 +71,8 @@ struct Op {
   std::string name;
   Duration wait;
   std::optional<Duration> timeout;  // instead of the store's
-  std::shared_ptr<EffectGate> gate;
+  SharedGate gate;
+  virtuallog::HeldLog log;
 };
 
 // Thread rule: the loop's.

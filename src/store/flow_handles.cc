@@ -13,6 +13,7 @@ Task<StatusOr<HandleId>> FlowsHandle::Open(StoreLoop* loop, blocking::LogSession
   auto client = co_await flow::Client::Open(session->log, options);
   VLOG_CO_RETURN_IF_ERROR(client);
   auto handle = std::make_shared<FlowsHandle>();
+  handle->log_in_use = session->Hold();
   handle->client = *std::move(client);
   co_return co_await loop->Keep(std::move(handle));
 }
@@ -43,6 +44,7 @@ Task<StatusOr<HandleId>> WorkerHandle::Open(StoreLoop* loop, HandleId flows,
   std::erase_if(parent->workers, [](const auto& weak) { return weak.expired(); });
   parent->workers.push_back(*worker);
   auto handle = std::make_shared<WorkerHandle>();
+  handle->log_in_use = parent->log_in_use;
   handle->worker = *std::move(worker);
   co_return co_await loop->Keep(std::move(handle));
 }

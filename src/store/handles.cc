@@ -1,6 +1,7 @@
 #include "store/handles.h"
 
 #include "absl/cleanup/cleanup.h"
+#include "consume/calls.h"
 #include "consume/lease.h"
 
 namespace vlog::store {
@@ -93,12 +94,11 @@ void ReleaseHandle(StoreLoop& loop, HandleId id) {
 }
 
 Task<StatusOr<OpenedConsumer>> OpenConsumer(StoreLoop* loop, std::string log,
-                                            consume::ConsumerOptions options,
-                                            std::shared_ptr<blocking::EffectGate> gate) {
+                                            consume::ConsumerOptions options, SharedGate gate) {
   const std::string state_log = virtuallog::StateLogOf({log, options.name});
   Status may = co_await loop->BeforeCreating(state_log, gate);
   VLOG_CO_RETURN_IF_ERROR(may);
-  auto opening = consume::Consumer::Open(loop->store(), std::move(log), std::move(options));
+  auto opening = consume::AttemptToOpen(&loop->store(), std::move(log), std::move(options), gate);
   StatusOr<HandleId> id = co_await ConsumerHandle::Keep(loop, std::move(opening));
   VLOG_CO_RETURN_IF_ERROR(id);
   co_return OpenedConsumer{*id, loop->Find<ConsumerHandle>(*id)->gate};
@@ -163,10 +163,10 @@ void ReturnDelivery(StoreLoop* loop, HandleId consumer) {
 }
 
 Task<StatusOr<HandleId>> OpenLease(StoreLoop* loop, std::string name, Duration length,
-                                   std::shared_ptr<blocking::EffectGate> gate) {
-  Status may = co_await loop->BeforeCreating(name + ".lease", std::move(gate));
+                                   SharedGate gate) {
+  Status may = co_await loop->BeforeCreating(name + ".lease", gate);
   VLOG_CO_RETURN_IF_ERROR(may);
-  auto opening = consume::Lease::Open(loop->store(), std::move(name), length);
+  auto opening = consume::Lease::Open(loop->store(), std::move(name), length, gate);
   co_return co_await LeaseHandle::Keep(loop, std::move(opening));
 }
 

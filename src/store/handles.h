@@ -48,8 +48,7 @@ void ReleaseHandle(blocking::StoreLoop& loop, blocking::HandleId id);
 // These are the calls of consume::Consumer and consume::Lease. They wait for each other, and a wait
 // for records or for the lease ends with kCancelled once `cancel` is set.
 Task<StatusOr<OpenedConsumer>> OpenConsumer(blocking::StoreLoop* loop, std::string log,
-                                            consume::ConsumerOptions options,
-                                            std::shared_ptr<blocking::EffectGate> gate);
+                                            consume::ConsumerOptions options, SharedGate gate);
 Task<StatusOr<OwnedDelivery>> NextDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer,
                                            Duration wait, blocking::CancelFlag cancel,
                                            uint64_t thread);
@@ -63,8 +62,7 @@ Task<Status> StopConsumer(blocking::StoreLoop* loop, blocking::HandleId consumer
 void ReturnDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer);
 
 Task<StatusOr<blocking::HandleId>> OpenLease(blocking::StoreLoop* loop, std::string name,
-                                             Duration length,
-                                             std::shared_ptr<blocking::EffectGate> gate);
+                                             Duration length, SharedGate gate);
 // Both return the fencing token. kAborted: the lease is not held.
 Task<StatusOr<Lsn>> AcquireLease(blocking::StoreLoop* loop, blocking::HandleId lease, Duration wait,
                                  blocking::CancelFlag cancel);

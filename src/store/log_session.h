@@ -5,7 +5,7 @@
 #include <atomic>
 #include <memory>
 
-#include "virtuallog/shared_log.h"
+#include "virtuallog/log_store.h"
 
 namespace vlog::blocking {
 
@@ -18,10 +18,17 @@ struct LogSession {
   Task<StatusOr<virtuallog::ReadItem>> Read(Lsn from, size_t max_bytes, Duration wait,
                                             CancelFlag cancel);
 
+  // From any thread that has such a pointer already. Once the log is deleted, it and this session
+  // live only as long as one exists.
+  [[nodiscard]] virtuallog::HeldLog Hold() const { return use.lock(); }
+
   virtuallog::SharedLog& log;
   const bool& closed;  // the store is
   std::unique_ptr<virtuallog::Appender> appender;
+  std::weak_ptr<virtuallog::SharedLog> use;
 };
+// Holds the session's log.
+using HeldSession = std::shared_ptr<LogSession>;
 
 }  // namespace vlog::blocking
 

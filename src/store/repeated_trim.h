@@ -34,7 +34,8 @@ class RepeatedTrim {
   static Task<StatusOr<Lsn>> Attempt(std::shared_ptr<State> state, virtuallog::SharedLog* log) {
     const StatusOr<Lsn> limit = co_await log->LimitTrim(state->to);
     VLOG_CO_RETURN_IF_ERROR(limit);
-    if (!state->op.gate->Pass()) co_return absl::CancelledError("the call has ended");
+    const Status wanted = PassGate(state->op.gate);
+    VLOG_CO_RETURN_IF_ERROR(wanted);
     state->to = *limit;
     Task<StatusOr<Lsn>> trim = state->force ? log->ForceTrim(*limit) : log->Trim(*limit);
     const StatusOr<Lsn> point = co_await std::move(trim);

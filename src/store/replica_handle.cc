@@ -58,6 +58,7 @@ Task<StatusOr<blocking::HandleId>> ReplicaHandle::Open(blocking::StoreLoop* loop
   VLOG_CO_RETURN_IF_ERROR(started);
   auto handle = std::make_shared<ReplicaHandle>();
   handle->log = &session->log;
+  handle->log_in_use = session->Hold();
   handle->machine = std::move(machine);
   handle->replica = *std::move(started);
   co_return co_await loop->Keep(std::move(handle));

@@ -4,20 +4,21 @@
 
 #include "store/flow_handles.h"
 #include "store/handles.h"
+#include "store/ops.h"
 
 namespace vlog {
 namespace {
 
 using blocking::HandleId;
-using blocking::LogSession;
+using blocking::HeldSession;
 using blocking::StoreLoop;
 using Late = StoreLoop::Late;
 
 blocking::CancelFlag NeverCancelled() { return std::make_shared<std::atomic<bool>>(false); }
 
-StatusOr<LogSession*> OpenSession(StoreLoop& loop, const std::string& name, bool create) {
-  const blocking::Op op = blocking::Op::Gated(Late::kFailed, "opening log", name);
-  return loop.Run<StatusOr<LogSession*>>(
+StatusOr<HeldSession> OpenSession(StoreLoop& loop, const std::string& name, bool create) {
+  const blocking::Op op = blocking::ops::OpenLog(name);
+  return loop.Run<StatusOr<HeldSession>>(
       op, [&loop, name, gate = create ? op.gate : nullptr] { return loop.OpenLog(name, gate); });
 }
 
@@ -54,18 +55,18 @@ Store::~Store() { loop_->CloseOrBegin(); }
 
 StatusOr<std::unique_ptr<blocking::BlockingLog>> Store::OpenLog(const std::string& name,
                                                                 bool create) {
-  StatusOr<LogSession*> session = OpenSession(*loop_, name, create);
+  StatusOr<HeldSession> session = OpenSession(*loop_, name, create);
   VLOG_RETURN_IF_ERROR(session);
-  return std::make_unique<blocking::BlockingLog>(loop_, *session, /*owns_store=*/false);
+  return std::make_unique<blocking::BlockingLog>(loop_, session->get(), /*owns_store=*/false);
 }
 
 StatusOr<std::vector<std::string>> Store::Logs() {
   return loop_->Run<StatusOr<std::vector<std::string>>>(
-      {Late::kFailed, "listing the logs"}, [loop = loop_.get()] { return loop->store().Logs(); });
+      blocking::ops::ListLogs(), [loop = loop_.get()] { return loop->store().Logs(); });
 }
 
 Status Store::DeleteLog(const std::string& name) {
-  const blocking::Op op = blocking::Op::Gated(Late::kOnce, "deleting log", name);
+  const blocking::Op op = blocking::ops::DeleteLog(name);
   return loop_->Run<Status>(op,
                             [loop = loop_.get(), op] { return loop->DeleteLog(op.name, op.gate); });
 }
@@ -73,9 +74,9 @@ Status Store::DeleteLog(const std::string& name) {
 StatusOr<std::unique_ptr<smr::BlockingReplica>> Store::OpenReplica(const std::string& log,
                                                                    smr::Machine& machine,
                                                                    smr::ReplicaOptions options) {
-  StatusOr<LogSession*> session = OpenSession(*loop_, log, /*create=*/true);
+  StatusOr<HeldSession> session = OpenSession(*loop_, log, /*create=*/true);
   VLOG_RETURN_IF_ERROR(session);
-  return smr::BlockingReplica::Start(loop_, *session, machine, options);
+  return smr::BlockingReplica::Start(loop_, session->get(), machine, options);
 }
 
 Status Store::Consume(const std::string& log, const consume::ConsumerOptions& options,
@@ -88,7 +89,7 @@ Status Store::Consume(const std::string& log, const consume::ConsumerOptions& op
 StatusOr<std::unique_ptr<BlockingConsumer>> Store::OpenConsumer(
     const std::string& log, const consume::ConsumerOptions& options) {
   std::shared_ptr<StoreLoop> keep = loop_;  // another thread may destroy the store
-  const blocking::Op op = blocking::Op::Gated(Late::kFailed, "opening a consumer of log", log);
+  const blocking::Op op = blocking::ops::OpenConsumer(log);
   auto opened = keep->Run<StatusOr<store::OpenedConsumer>>(
       op, [loop = keep.get(), log, options, gate = op.gate] {
         return store::OpenConsumer(loop, log, options, gate);
@@ -130,7 +131,7 @@ Status BlockingConsumer::Run(const ConsumerHandler& handler) {
 
 StatusOr<std::unique_ptr<BlockingLease>> Store::OpenLease(const std::string& name,
                                                           Duration length) {
-  const blocking::Op op = blocking::Op::Gated(Late::kFailed, "opening lease", name);
+  const blocking::Op op = blocking::ops::OpenLease(name);
   auto id = loop_->Run<StatusOr<HandleId>>(op, [loop = loop_.get(), name, length, gate = op.gate] {
     return store::OpenLease(loop, name, length, gate);
   });
@@ -139,10 +140,10 @@ StatusOr<std::unique_ptr<BlockingLease>> Store::OpenLease(const std::string& nam
 }
 
 StatusOr<std::unique_ptr<Workflows>> Store::OpenWorkflows(const std::string& log) {
-  StatusOr<LogSession*> session = OpenSession(*loop_, log, /*create=*/true);
+  StatusOr<HeldSession> session = OpenSession(*loop_, log, /*create=*/true);
   VLOG_RETURN_IF_ERROR(session);
   auto id = loop_->Run<StatusOr<HandleId>>(
-      Late::kNever, [&] { return store::FlowsHandle::Open(loop_.get(), *session); });
+      Late::kNever, [&] { return store::FlowsHandle::Open(loop_.get(), session->get()); });
   VLOG_RETURN_IF_ERROR(id);
   return std::make_unique<Workflows>(loop_, *id);
 }

@@ -1,6 +1,8 @@
 #include "store/store_loop.h"
 
 #include "env/start_threads.h"
+#include "store/ops.h"
+#include "virtuallog/log_table.h"
 
 namespace vlog::blocking {
 
@@ -67,48 +69,59 @@ Task<StatusOr<LogSession*>> StoreLoop::OpenHome(std::optional<FirstLog> first) {
   store_ = *store;
   calls_ = std::make_unique<async::TaskGroup>(scheduler());
   ended_ = std::make_unique<async::Event>(scheduler());
-  StatusOr<LogSession*> session = nullptr;
+  if (virtuallog::LogTable* logs = store_->open_logs())
+    logs->before_free = [this](virtuallog::SharedLog* log) { return CloseSession(log); };
+  StatusOr<HeldSession> session = HeldSession();
   if (first) {
     const Op op = Op::Gated(Late::kFailed, nullptr, "");
     auto call = std::make_shared<StoreCall>(*this, op);
     auto open_log = [&] { return OpenLog(first->name, first->create ? op.gate : nullptr); };
-    session = co_await StoreCall::Attempt<StatusOr<LogSession*>>(call, open_log, nullptr);
+    session = co_await StoreCall::Attempt<StatusOr<HeldSession>>(call, open_log, nullptr);
     if (Status error = call->End(session.status()); !error.ok()) session = std::move(error);
   }
   Status opened = home_->Opened(session.status());
   VLOG_CO_RETURN_IF_ERROR(opened);
-  co_return session;
+  VLOG_CO_RETURN_IF_ERROR(session);
+  first_session_ = *std::move(session);
+  co_return first_session_.get();
 }
 
-Task<Status> StoreLoop::BeforeCreating(std::string name, std::shared_ptr<EffectGate> gate) {
-  StatusOr<virtuallog::SharedLog*> log =
-      co_await store_->OpenLog(std::move(name), /*create=*/false);
+Task<void> StoreLoop::CloseSession(virtuallog::SharedLog* log) {
+  auto session = sessions_.extract(log);
+  if (!session.empty()) co_await session.mapped().appender->Close();
+}
+
+Task<Status> StoreLoop::BeforeCreating(std::string name, SharedGate gate) {
+  const StatusOr<virtuallog::HeldLog> log = co_await store_->HoldLog(std::move(name), nullptr);
   StatusOr<Lsn> tail = Lsn();
   if (log.ok()) tail = co_await (*log)->CheckTail();
   const Status found = log.ok() ? tail.status() : log.status();
   const bool is_new = found.ok() ? *tail == Lsn() : absl::IsNotFound(found);
-  if (is_new && !gate->Pass()) co_return absl::CancelledError("the call has ended");
+  if (is_new) co_return PassGate(gate);
   // The caller has better words for any other error.
   co_return env::IsTransient(found) ? found : absl::OkStatus();
 }
 
-Task<Status> StoreLoop::DeleteLog(std::string name, std::shared_ptr<EffectGate> gate) {
+Task<Status> StoreLoop::DeleteLog(std::string name, SharedGate gate) {
   virtuallog::DeleteOrder order;
-  order.is_wanted = [gate = std::move(gate)] { return gate->Pass(); };
+  order.gate = std::move(gate);
   return store_->DeleteLog(std::move(name), std::move(order));
 }
 
-Task<StatusOr<LogSession*>> StoreLoop::OpenLog(std::string name, std::shared_ptr<EffectGate> gate) {
-  StatusOr<virtuallog::SharedLog*> log = co_await store_->OpenLog(name, /*create=*/false);
-  if (absl::IsNotFound(log.status()) && gate != nullptr && gate->Pass())
-    log = co_await store_->AttemptToCreate(name, &gate->creation);
+Task<StatusOr<HeldSession>> StoreLoop::OpenLog(std::string name, SharedGate gate) {
+  StatusOr<virtuallog::HeldLog> log = co_await store_->HoldLog(name, nullptr);
+  if (absl::IsNotFound(log.status()) && gate != nullptr && gate->Pass()) {
+    Condition creation{.version = gate->creation_version, .gate = gate};
+    log = co_await store_->HoldLog(name, &creation);
+    gate->creation_version = creation.version;
+  }
   VLOG_CO_RETURN_IF_ERROR(log);
   if (closed_) co_return ClosedError();
-  auto it = sessions_.find(*log);
-  if (it == sessions_.end()) {
-    it = sessions_.emplace(*log, LogSession{**log, closed_, (*log)->NewAppender()}).first;
-  }
-  co_return &it->second;
+  auto it = sessions_.find(log->get());
+  if (it == sessions_.end())
+    it = sessions_.emplace(log->get(), LogSession{**log, closed_, (*log)->NewAppender(), *log})
+             .first;
+  co_return HeldSession(*log, &it->second);
 }
 
 Task<StatusOr<HandleId>> StoreLoop::Keep(std::shared_ptr<Handle> handle) {
@@ -136,8 +149,7 @@ env::Retry StoreLoop::NewRetry(const std::string& log) {
 }
 
 Task<Status> StoreLoop::AwaitLog(LogSession* session, CancelFlag cancel) {
-  auto call =
-      std::make_shared<StoreCall>(*this, Op(Late::kFailed, "opening log", session->log.name()));
+  auto call = std::make_shared<StoreCall>(*this, ops::OpenLog("").On(*session));
   auto check = [session] { return session->log.CheckTail(); };
   StatusOr<Lsn> tail = co_await StoreCall::Attempt<StatusOr<Lsn>>(call, check, cancel);
   co_return call->End(tail.status());

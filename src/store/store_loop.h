@@ -39,6 +39,7 @@ class Handle {
 
   // The threads that make it busy. A close on one of them does not wait for that.
   std::set<uint64_t> threads;
+  virtuallog::HeldLog log_in_use;  // may be null
 };
 using HandleId = uint64_t;
 
@@ -153,12 +154,11 @@ class StoreLoop {
   void Spawn(Task<R> task, Done<R> done) {
     calls_->Spawn(Deliver<R>(std::move(task), std::move(done)));
   }
-  // The session lives as long as this.
   // With a `gate`, a missing log is created.
-  Task<StatusOr<LogSession*>> OpenLog(std::string name, std::shared_ptr<EffectGate> gate);
-  Task<Status> DeleteLog(std::string name, std::shared_ptr<EffectGate> gate);
+  Task<StatusOr<HeldSession>> OpenLog(std::string name, SharedGate gate);
+  Task<Status> DeleteLog(std::string name, SharedGate gate);
   // Passes the gate if this log is missing or empty. kCancelled: it is, but the call has ended.
-  Task<Status> BeforeCreating(std::string name, std::shared_ptr<EffectGate> gate);
+  Task<Status> BeforeCreating(std::string name, SharedGate gate);
   // If a log of this name is open, a new chain of it ends the pauses.
   env::Retry NewRetry(const std::string& log);
   // Waits out an outage of the log, before work that cannot be repeated.
@@ -190,6 +190,7 @@ class StoreLoop {
     done(std::move(result));
   }
   Task<StatusOr<LogSession*>> OpenHome(std::optional<FirstLog> first);
+  Task<void> CloseSession(virtuallog::SharedLog* log);
   Task<Status> CloseHome();
   Task<void> CloseNow(HandleId id, std::shared_ptr<Handle> handle, Instant deadline);
   void LimitClose(Instant began, Duration wait);
@@ -203,6 +204,7 @@ class StoreLoop {
   std::unique_ptr<StoreHome> home_;
   virtuallog::LogStore* store_ = nullptr;
   std::map<virtuallog::SharedLog*, LogSession> sessions_;
+  HeldSession first_session_;
   std::map<HandleId, std::shared_ptr<Handle>> handles_;
   std::map<HandleId, std::vector<Done<Status>>> unclosed_;  // with those who wait for that
   HandleId next_handle_ = 1;

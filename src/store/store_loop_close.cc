@@ -3,6 +3,7 @@
 
 #include "async/await_always.h"
 #include "store/store_loop.h"
+#include "virtuallog/log_table.h"
 
 namespace vlog::blocking {
 namespace {
@@ -201,6 +202,7 @@ void StoreLoop::GiveUp() {
 Task<Status> StoreLoop::CloseHome() {
   if (store_ == nullptr) co_return co_await home_->Close(Instant::Max());
   ended_->NotifyAll();
+  if (virtuallog::LogTable* logs = store_->open_logs()) logs->StopFreeing();
   for (bool waits = true; waits && HandlersRun();) waits = co_await PauseUntil(handlers_by_);
   if (HandlersRun()) store_->env().Warn(kHandlerAbandoned);
   closed_ = true;

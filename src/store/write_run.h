@@ -136,7 +136,7 @@ struct SessionAppends {
   static void Submit(StoreLoop* loop, LogSession* session, std::optional<Duration> timeout,
                      std::span<const std::string_view> records, Done<Result> done) {
     const auto op = [&] {
-      Op made(timeout ? Late::kUnknown : Late::kWrite, "appending to log", session->log.name());
+      Op made = Op(timeout ? Late::kUnknown : Late::kWrite, "appending to log").On(*session);
       made.timeout = timeout;
       return made;
     };

@@ -124,6 +124,7 @@ class Chain {
   // remembers one, it also remembers all that followed.
   ProposalId last_change() const { return recent_.empty() ? ProposalId() : recent_.back(); }
   bool Remembers(ProposalId change) const;
+  const std::vector<ProposalId>& recent_changes() const { return recent_; }
   Chain WithChange(ProposalId change) &&;
 
   // kDataLoss if no changes lead from `older` to this chain: somebody wrote what he made up.

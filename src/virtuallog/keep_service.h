@@ -65,8 +65,8 @@ struct KeepRequest {
       return std::tie(self.reads_notes, self.with_retention, self.leave_evicted, self.needed);
     }
   } more;
-  // Of new settings: on Chain::last_change(); see SharedLog::ChangeKeepingOnce(). Of a restore: as
-  // OpenOptions::create_condition.
+  // Of settings and recalls: on Chain::last_change(); see SharedLog::ChangeKeepingOnce(). Of a
+  // restore: as OpenOptions::create_condition.
   Condition condition = {};
 
   static auto Fields(auto& self) {

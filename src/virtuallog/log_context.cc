@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/effect_gate.h"
 #include "base/rare.h"
 #include "base/user_text.h"
 #include "metastore/interrupted.h"
@@ -227,7 +228,7 @@ Task<Status> LogContext::CheckProtocol(Protocol protocol) {
   co_return co_await metastore_.CheckProtocol(protocol);
 }
 
-Task<Status> LogContext::CompareAndSet(Version expected, Chain next) {
+Task<Status> LogContext::CompareAndSet(Version expected, Chain next, SharedGate gate) {
   // Once it was written in a newer format all know that format.
   if (chain_ == nullptr || chain_->protocol() < next.protocol()) {
     Status known = co_await CheckProtocol(next.protocol());
@@ -241,6 +242,8 @@ Task<Status> LogContext::CompareAndSet(Version expected, Chain next) {
   bool unknown = false;
   env::Retry retry = NewRetry();
   for (;;) {
+    const Status wanted = PassGate(gate);
+    if (!wanted.ok()) co_return unknown ? absl::UnknownError(Message(wanted)) : wanted;
     StatusOr<Version> written = co_await metastore_.Write(log_, value, expected);
     if (written.ok()) {
       LearnEncoded(*written, std::move(next), value);

@@ -87,7 +87,11 @@ class LogContext {
   bool watching() const { return watching_; }
   // Writes `next` if the chain is still at `expected`; OK only if it is now in force. A write whose
   // reply was lost is proposed again until it is decided. kAborted: another won; refresh.
-  Task<Status> CompareAndSet(Version expected, Chain next);
+  Task<Status> CompareAndSet(Version expected, Chain next) {
+    return CompareAndSet(expected, std::move(next), nullptr);
+  }
+  // The same, but it proposes nothing once the call has ended.
+  Task<Status> CompareAndSet(Version expected, Chain next, SharedGate gate);
   // kInvalidArgument if the chain is so large that its remaining room must be kept for failovers.
   Status CheckRoomForSwap() const { return room().CheckBelow(ChainRoom::Level::kReserve, log_); }
   ChainRoom room() const;

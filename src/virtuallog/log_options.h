@@ -51,6 +51,7 @@ struct DeleteOrder {
   std::optional<SegmentIndex> born = {};
   // Asked once it is known which log is meant. False: nothing is deleted, with kCancelled.
   std::function<bool()> is_wanted = {};
+  SharedGate gate = {};
 };
 
 }  // namespace vlog::virtuallog

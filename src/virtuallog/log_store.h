@@ -2,12 +2,19 @@
 #ifndef VLOG_VIRTUALLOG_LOG_STORE_H_
 #define VLOG_VIRTUALLOG_LOG_STORE_H_
 
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "virtuallog/shared_log.h"
 
 namespace vlog::virtuallog {
+
+class LogTable;
+
+// A store keeps a deleted log only while such a pointer to it exists. It must not outlive the
+// store.
+using HeldLog = std::shared_ptr<SharedLog>;
 
 // Thread rule: the Env's executor.
 class LogStore {
@@ -33,6 +40,18 @@ class LogStore {
   virtual Task<StatusOr<SharedLog*>> AttemptToCreate(std::string name, Condition* /*attempts*/) {
     return OpenLog(std::move(name), /*create=*/true);
   }
+  // As OpenLog(), or with `create` as AttemptToCreate(), for callers that say how long they need
+  // it.
+  virtual Task<StatusOr<HeldLog>> HoldLog(std::string name, Condition* create) {
+    Task<StatusOr<SharedLog*>> opening = create == nullptr
+                                             ? OpenLog(std::move(name), /*create=*/false)
+                                             : AttemptToCreate(std::move(name), create);
+    const StatusOr<SharedLog*> log = co_await std::move(opening);
+    VLOG_CO_RETURN_IF_ERROR(log);
+    co_return HeldLog(HeldLog(), *log);
+  }
+  // Internal; null if the store frees no logs.
+  virtual LogTable* open_logs() { return nullptr; }
 };
 
 }  // namespace vlog::virtuallog

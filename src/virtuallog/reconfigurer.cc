@@ -170,7 +170,7 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
       proposed_on.reset();
     if (!proposed_on || context_.version() != version) continue;
     VLOG_CO_RETURN_IF_ERROR(declared);
-    declared = co_await DeclareIntent(proposal);
+    declared = co_await DeclareIntent(proposal, request.gate);
     if (absl::IsAborted(declared)) {
       fresh = co_await context_.Refresh();
       VLOG_CO_RETURN_IF_ERROR(fresh);
@@ -245,7 +245,7 @@ Task<Status> Reconfigurer::Withdraw(Proposal proposal, Segment last, Status why)
   co_return Annotate(why, "the reconfiguration was cancelled");
 }
 
-Task<Status> Reconfigurer::DeclareIntent(Proposal proposal) {
+Task<Status> Reconfigurer::DeclareIntent(Proposal proposal, SharedGate gate) {
   std::shared_ptr<const Chain> chain = context_.chain();
   Version version = context_.version();
   Intent intent;
@@ -256,7 +256,7 @@ Task<Status> Reconfigurer::DeclareIntent(Proposal proposal) {
       WallTime{context_.env().WallNow().unix_millis + lasts / std::chrono::milliseconds(1)};
   StatusOr<Chain> next = chain->WithIntent(std::move(intent));
   VLOG_CO_RETURN_IF_ERROR(next);
-  co_return co_await context_.CompareAndSet(version, *std::move(next));
+  co_return co_await context_.CompareAndSet(version, *std::move(next), std::move(gate));
 }
 
 Task<Status> Reconfigurer::Prepare(Proposal proposal, SegmentIndex index) {

@@ -34,6 +34,7 @@ struct ReconfigureRequest {
   // quorum itself.
   bool allow_fewer_copies = false;
   bool after_failure = false;  // of a repair: the nodes that it leaves out have failed
+  SharedGate gate = {};
 };
 
 // Thread rule: the context's. The context outlives it. Calls overlap.
@@ -92,7 +93,7 @@ class Reconfigurer {
   // Completes the swap of another process, or waits for it if its intent seems expired. Returns the
   // ID of the proposal if the intent outlasted that wait and may be replaced, and otherwise 0.
   Task<StatusOr<ProposalId>> YieldTo(Intent intent, Segment last);
-  Task<Status> DeclareIntent(Proposal proposal);
+  Task<Status> DeclareIntent(Proposal proposal, SharedGate gate);
   // Completes the swap whose intent this process has just declared.
   Task<Status> CarryOut(Proposal proposal, Segment last, ReconfigureTimes* times);
   Task<Status> Prepare(Proposal proposal, SegmentIndex index);

@@ -1,5 +1,6 @@
 #include "virtuallog/rehomer.h"
 
+#include "base/effect_gate.h"
 #include "virtuallog/reconciler_core.h"
 
 #include <algorithm>
@@ -200,6 +201,7 @@ Task<StatusOr<RehomeReport>> RecordMove(LogContext& context, RehomeOrder& order,
 Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder& order, uint64_t mover,
                                         size_t part, size_t* parts, bool* again) {
   Status fresh = co_await context.Refresh();
+  if (fresh.ok()) fresh = PassGate(order.condition.gate);
   VLOG_CO_RETURN_IF_ERROR(fresh);
   std::shared_ptr<const Chain> chain = context.chain();
   const Segment* found = chain->Find(order.segment);

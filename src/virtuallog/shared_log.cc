@@ -1,6 +1,7 @@
 #include "virtuallog/shared_log.h"
 
 #include <algorithm>
+#include "base/effect_gate.h"
 #include "base/user_text.h"
 #include "loglets/tail_checks.h"
 #include "virtuallog/check_tail.h"
@@ -54,10 +55,13 @@ Task<StatusOr<std::unique_ptr<SharedLog>>> SharedLog::Open(env::Env& env,
   Status read = co_await shared->context_.Look();
   bool create = !options.create_with_kind.empty();
   Condition& condition = options.attempts != nullptr ? *options.attempts : options.create_condition;
+  options.create_condition.gate = condition.gate;
   for (int attempt = 0; create && attempt < kCreateAttempts && absl::IsNotFound(read); ++attempt) {
     const Version name = std::max(shared->context_.version(), metastore::FloorOf(read));
     if (name.value() > condition.version.value_or(UINT64_MAX))
       co_return Outdated("the log of this name");
+    const Status wanted = PassGate(condition.gate);
+    VLOG_CO_RETURN_IF_ERROR(wanted);
     const bool asks = options.acts != nullptr && options.acts->Covers(options.create_with_kind);
     Task<Status> creation = asks ? shared->AskToCreate(options, name) : shared->Create(options);
     read = co_await std::move(creation);
@@ -77,7 +81,7 @@ Task<StatusOr<std::unique_ptr<SharedLog>>> SharedLog::Open(env::Env& env,
 }
 
 Task<Status> SharedLog::AskToCreate(OpenOptions options, Version name) {
-  const Condition condition{.version = name.value()};
+  const Condition condition{.version = name.value(), .gate = options.create_condition.gate};
   Status made = co_await options.acts->CreateIf(context_.log(), std::move(options.create_with_kind),
                                                 std::move(options.create_placement),
                                                 std::move(options.create_policy), condition);
@@ -146,7 +150,8 @@ Task<Status> SharedLog::Create(OpenOptions options) {
     chain = chain->Extend(index, origin.base, std::move(end), env().WallNow());
   }
   VLOG_CO_RETURN_IF_ERROR(chain);
-  co_return co_await context_.CompareAndSet(context_.version(), *std::move(chain));
+  co_return co_await context_.CompareAndSet(context_.version(), *std::move(chain),
+                                            options.create_condition.gate);
 }
 
 Task<Status> SharedLog::Delete(env::Env& env, metastore::Metastore& metastore,
@@ -181,6 +186,7 @@ Task<Status> SharedLog::DeleteThis(DeleteOrder order, bool* begun) {
   if (order.is_wanted && !order.is_wanted()) co_return absl::CancelledError("nothing was deleted");
   // Once it is sealed it is too late to leave it as it was.
   Status known = co_await context_.CheckProtocol(kDeletesLogs);
+  if (known.ok()) known = PassGate(order.gate);
   VLOG_CO_RETURN_IF_ERROR(known);
   Proposal why;
   why.id = ProposalId(context_.env().RandomId());

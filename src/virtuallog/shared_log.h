@@ -119,17 +119,14 @@ class SharedLog {
   // attempts are safe.
   Task<Status> ChangeSettings(std::shared_ptr<KeepRequest> request);
   // Any other request about this log.
-  Task<StatusOr<KeepReply>> AskKeeper(KeepRequest request) {
-    return context_.AskKeeper(std::move(request));
-  }
+  Task<StatusOr<KeepReply>> AskKeeper(KeepRequest request);
 
   // For keepers. Applies `change` to the newest chain and writes it, again after each lost race.
   // An error of `change` ends the call.
   using KeepingChange = std::function<Status(const Chain&, Keeping&)>;
   Task<Status> ChangeKeeping(KeepingChange change);
-  // The same, and at most once for all requests with this condition. The chain then remembers
-  // Condition::call. kAborted: it has forgotten the change that the condition names, so it cannot
-  // tell whether the call has taken effect.
+  // The same, and at most once for all requests with this condition. It writes even if nothing
+  // changes, and the chain then remembers Condition::call. kAborted: the condition is false.
   Task<Status> ChangeKeepingOnce(KeepingChange change, Condition condition);
   // Trims the loglets, but not an archived log. REQUIRES: a trim or an eviction has reached `to`.
   Task<StatusOr<Lsn>> Release(Lsn to);
@@ -140,7 +137,11 @@ class SharedLog {
   }
   // Applies Chain::Recall() to the segment `first`, and frees its space. If it is still open, it
   // must be empty. kAborted: it has changed.
-  Task<Status> ReplaceFirst(Segment first, Segment copy, Lsn end);
+  Task<Status> ReplaceFirst(Segment first, Segment copy, Lsn end) {
+    return ReplaceFirst(std::move(first), std::move(copy), end, Condition());
+  }
+  // The same under the condition of a setting.
+  Task<Status> ReplaceFirst(Segment first, Segment copy, Lsn end, Condition condition);
   std::unique_ptr<Reader> NewLogletReader(Lsn from);
 
   // Seals the last segment and starts another, live; see Reconfigurer.

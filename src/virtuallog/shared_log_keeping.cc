@@ -3,6 +3,7 @@
 
 #include "metastore/metastore.h"
 #include "virtuallog/seal_guard.h"
+#include "virtuallog/settings.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::virtuallog {
@@ -12,7 +13,6 @@ namespace {
 constexpr Duration kYieldToSwap = std::chrono::milliseconds(50);
 constexpr Duration kAskAgain = std::chrono::seconds(10);
 constexpr size_t kTableIdDigits = 16;
-constexpr int kSettingAttempts = 5;
 
 }  // namespace
 
@@ -48,26 +48,19 @@ Task<Status> SharedLog::SetArchive(ArchiveOptions options, bool force) {
 }
 
 Task<Status> SharedLog::ChangeSettings(std::shared_ptr<KeepRequest> request) {
-  Condition& condition = request->condition;
-  StatusOr<KeepReply> reply;
-  for (int attempt = 0; attempt < kSettingAttempts; ++attempt) {
-    // While no request is in doubt, a newer version is as safe as the old one.
-    if (!condition.repeated) {
-      Status fresh = co_await context_.Look();
-      if (absl::IsUnknown(fresh)) fresh = absl::UnavailableError(Message(fresh));
-      VLOG_CO_RETURN_IF_ERROR(fresh);
-      const ProposalId last = context_.chain()->last_change();
-      if (last != ProposalId()) condition = {last.value(), ProposalId(env().RandomId())};
-    }
-    reply = co_await AskKeeper(*request);
-    if (condition.repeated || !HasCause(reply.status(), kCauseOutdated)) break;
-  }
-  Status done = reply.status();
-  if (done.ok()) done = co_await context_.Refresh();
-  if (reply.ok() && env::IsTransient(done))
-    done = absl::UnknownError("the setting was changed, but " + Message(done));
-  condition.repeated = condition.repeated || absl::IsUnknown(done);
-  co_return done;
+  const StatusOr<KeepReply> reply = co_await AskToSet(&context_, request);
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  const Status seen = co_await context_.Refresh();
+  if (!env::IsTransient(seen)) co_return seen;
+  request->condition.repeated = true;
+  co_return absl::UnknownError("the setting was changed, but " + Message(seen));
+}
+
+Task<StatusOr<KeepReply>> SharedLog::AskKeeper(KeepRequest request) {
+  const bool turns_off =
+      request.what == KeepRequest::What::kArchiveOff || request.what == KeepRequest::What::kRecall;
+  if (!turns_off) return context_.AskKeeper(std::move(request));
+  return AskToSet(&context_, std::make_shared<KeepRequest>(std::move(request)));
 }
 
 Task<StatusOr<Lsn>> SharedLog::LsnAt(WallTime time) {
@@ -150,9 +143,12 @@ Task<StatusOr<Proposal>> SharedLog::SealEmpty(Segment last) {
       "records back");
 }
 
-Task<Status> SharedLog::ReplaceFirst(Segment first, Segment copy, Lsn end) {
+Task<Status> SharedLog::ReplaceFirst(Segment first, Segment copy, Lsn end, Condition condition) {
+  const Status wanted = CheckSetting(*context_.chain(), condition);
+  VLOG_CO_RETURN_IF_ERROR(wanted);
   StatusOr<Proposal> successor = Proposal();
-  if (context_.chain()->last().index == first.index) successor = co_await SealEmpty(first);
+  const bool seals = context_.chain()->last().index == first.index;
+  if (seals) successor = co_await SealEmpty(first);
   VLOG_CO_RETURN_IF_ERROR(successor);
   Status written;
   do {
@@ -164,8 +160,12 @@ Task<Status> SharedLog::ReplaceFirst(Segment first, Segment copy, Lsn end) {
           "the log's first segment changed during the recall from the archive, which copies "
           "evicted records back");
     first = *now;
+    written = CheckSetting(*context_.chain(), condition);
+    if (!written.ok() && seals && !first.is_marker()) (void)co_await Help(first.index);
+    VLOG_CO_RETURN_IF_ERROR(written);
     StatusOr<Chain> next = context_.chain()->Recall(copy, end, *successor);
     VLOG_CO_RETURN_IF_ERROR(next);
+    if (condition.call != ProposalId()) next = (*std::move(next)).WithChange(condition.call);
     written = co_await context_.CompareAndSet(context_.version(), *std::move(next));
   } while (absl::IsAborted(written));
   // What fails here is freed when the copy is trimmed.
@@ -186,9 +186,11 @@ Task<Status> SharedLog::ChangeKeepingOnce(KeepingChange change, Condition condit
     std::shared_ptr<const Chain> chain = context_.chain();
     Version version = context_.version();
     if (condition.version && chain->Remembers(condition.call)) co_return absl::OkStatus();
-    if (condition.version && !chain->Remembers(ProposalId(*condition.version))) {
-      const Status outdated = Outdated("the log's chain");
-      co_return proposed ? absl::UnknownError(Message(outdated)) : outdated;
+    if (const Status outdated = CheckSetting(*chain, condition); !outdated.ok()) {
+      // A chain that has forgotten that change may have forgotten this call too.
+      const bool doubts = proposed && !chain->Remembers(ProposalId(condition.version.value_or(0)));
+      co_return doubts ? WithCauses(absl::UnknownError(Message(outdated)), kCauseOutdated)
+                       : outdated;
     }
     if (chain->intent() && env().scheduler().Now() < yield_until) {
       fresh = co_await context_.AwaitChange(version, yield_until);
@@ -198,12 +200,14 @@ Task<Status> SharedLog::ChangeKeepingOnce(KeepingChange change, Condition condit
     const Keeping before = chain->keeping() == nullptr ? Keeping() : *chain->keeping();
     Keeping keeping = before;
     Status changed = change(*chain, keeping);
-    if (!changed.ok() || (keeping == before && !condition.repeated)) co_return changed;
+    const bool is_setting = condition.call != ProposalId();
+    if (!changed.ok() || (keeping == before && !is_setting && !condition.repeated))
+      co_return changed;
     StatusOr<Chain> next = chain->WithKeeping(std::move(keeping));
     VLOG_CO_RETURN_IF_ERROR(next);
-    if (condition.version) next = (*std::move(next)).WithChange(condition.call);
+    if (is_setting) next = (*std::move(next)).WithChange(condition.call);
     proposed = true;
-    Status written = co_await context_.CompareAndSet(version, *std::move(next));
+    Status written = co_await context_.CompareAndSet(version, *std::move(next), condition.gate);
     if (!absl::IsAborted(written)) co_return written;
     if (context_.version() == version) fresh = co_await context_.Refresh();
   }

@@ -2,14 +2,17 @@
 """The Python package, and through it vlog_store.h: python_test.py BUILD_DIR [TEST...]"""
 
 import asyncio
+import contextlib
 import ctypes
 import mmap
 import os
 import pathlib
+import shutil
 import signal
 import socket
 import subprocess
 import threading
+import time
 
 import embedding_rig
 import fixture
@@ -41,6 +44,47 @@ class InADirectory(embedding_rig.Rig):
 
     def data(self, name):
         return [record.data for record in self.store.log(name).read()]
+
+    def test_appends_end_in_a_removed_directory(self):
+        self.log.append(b"first")
+        shutil.rmtree(self.path("data"))
+        time.sleep(1.1)
+        with self.assertRaisesRegex(vl.Error, "was removed while it was written"):
+            self.log.append(b"lost")
+        with contextlib.suppress(vl.Error):
+            self.store.close()
+
+    def test_appends_go_on_in_a_renamed_directory(self):
+        self.log.append(b"first")
+        os.rename(self.path("data"), self.path("moved"))
+        time.sleep(1.1)
+        self.assertEqual(self.log.append(b"second"), 1)
+        os.rename(self.path("moved"), self.path("data"))
+
+    def test_removing_the_lock_file_admits_no_second_writer(self):
+        os.remove(self.path("data/LOCK"))
+        with self.assertRaisesRegex(vl.Error, "whose lock file was removed"):
+            vl.open(self.path("data"))
+        self.assertEqual(self.log.append(b"first"), 0)
+        self.store.close()
+        with vl.open(self.path("data")) as again:
+            self.assertEqual(again.log("a").append(b"second"), 1)
+
+    def test_a_deleted_log_lasts_as_long_as_its_users(self):
+        self.log.append(b"1")
+        writer, consumer = self.log.take_over(b"2"), self.log.consumer("c")
+        replica = self.store.replica("m", Total())
+        for name in ("a", "m"):
+            self.store.delete(name)
+        del self.log
+        for number in range(20):
+            self.store.log("job").append(b"%d" % number)
+            self.store.delete("job")
+            time.sleep(0.02)
+        for call in (lambda: writer.append(b"3"), consumer.next, lambda: replica.propose(b"1")):
+            with self.assertRaises(vl.Error):
+                call()
+        self.assertEqual(self.store.log("a").append(b"new"), 0)
 
     def test_batches_reads_and_gaps(self):
         records = [b"", b"\0\xff\n", bytearray(b"b"), memoryview(b"1234").cast("H")]

@@ -12,6 +12,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 LINT = HERE.parent.parent / "tools" / "lint"
@@ -61,6 +62,22 @@ def check_rule(rule):
     return len(expected & found), problems
 
 
+def check_layer_lines():
+    """The problems with lines of layers.txt that the lint must refuse."""
+    problems = []
+    for lines, expected in (("base: all except env\nenv:", "must list"),
+                            ("base: env\nenv: rpc\nrpc: base", "cycle"),
+                            ("base:\nenv: base\nbase/ids.h: env", "cycle"),
+                            ("loglets: loglets/raft\nloglets/*: loglets", "cycle")):
+        with tempfile.NamedTemporaryFile("w") as layers:
+            print(lines, file=layers, flush=True)
+            result = subprocess.run([sys.executable, str(LINT), "--root", str(HERE / "good"), "--layers", layers.name],
+                                    capture_output=True, text=True)
+        if result.returncode != 2 or expected not in result.stderr:
+            problems.append(f"these layers are not refused with '{expected}': {lines!r}")
+    return problems
+
+
 def main():
     rules = [line.split()[0] for line in run_lint("--list-rules").stdout.splitlines()]
     failed = False
@@ -75,6 +92,10 @@ def main():
 
     for folder in sorted(path.name for path in (HERE / "bad").iterdir() if path.name not in rules):
         print(f"tests/lint/bad/{folder}: no such rule")
+        failed = True
+
+    for problem in check_layer_lines():
+        print(problem)
         failed = True
 
     wrong = sorted(findings_in(HERE / "good"))

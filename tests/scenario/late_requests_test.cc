@@ -5,13 +5,18 @@
 #include <tuple>
 
 #include "absl/strings/str_join.h"
+#include "admin/act_table.h"
+#include "client/act_caller.h"
 #include "client/member_attempts.h"
 #include "client/operations.h"
 #include "client/purge.h"
 #include "client/rehome.h"
+#include "consume/calls.h"
 #include "consume/catalog.h"
 #include "scenario/command_world.h"
+#include "store/ops.h"
 #include "store/repeated_trim.h"
+#include "virtuallog/log_table.h"
 
 namespace vlog::testing::late_requests_test {
 namespace {
@@ -503,7 +508,7 @@ TEST_CASE("Late requests: the attempts of one call create a log once") {
 TEST_CASE("Late requests: a further attempt of a drain does not undo an undrain") {
   World w(/*seed=*/1, GENERATE(true, false));
   Create(w);
-  const client::HasChanged changed = client::FirstAttempt();
+  const auto changed = std::make_shared<EffectGate>();
   (void)w.Must(client::AttemptToDrain(&w.cluster(), changed, 3));
   Undrain(w);
   CHECK(HasCause(w.Try(client::AttemptToDrain(&w.cluster(), changed, 3)), kCauseUnrepeatable));
@@ -536,38 +541,200 @@ TEST_CASE("Late requests: a restore that fails after a lost step is unknown") {
   CHECK_FALSE(absl::IsUnknown(w.Try(w.cluster().keep_service()->Serve(wrong))));
 }
 
-bool Decodes(const server::ActRequest& request) {
-  rpc::Request received;
-  received.header = server::Encode(request).header;
-  return server::DecodeActRequest(received).ok();
+TEST_CASE("Late requests: every row of the table is played, and repeats as its play expects") {
+  for (const server::ActRow& row : server::ActRows()) {
+    server::ActRequest request{.what = row.key.what};
+    if (row.key.keep) request.keep.emplace().what = *row.key.keep;
+    const Kind kind = KindOf(row.key.method, request);
+    CAPTURE(kind.method, kind.what, row.text);
+    CHECK(HasRow(kind));
+    const bool always = server::RepeatOf(row.key.method, request) == Repeat::kAlways;
+    CHECK(always == (std::ranges::count(HarmlessKinds(), kind) > 0));
+    // No change escapes the audit trail, and none is open to everybody.
+    if (row.repeat == server::RepeatRule::kReads || row.repeat == server::RepeatRule::kHarmless)
+      continue;
+    CHECK((row.audited == server::Audited::kOfLog || row.audited == server::Audited::kOfCluster));
+    CHECK(row.right > server::ActRight::kAppendOrRead);
+  }
 }
 
-TEST_CASE("Late requests: every request has a row") {
+TEST_CASE("Late requests: a node refuses every request without a row") {
   World w(/*seed=*/1, /*certificates=*/true);
-  std::vector<Kind> kinds = HarmlessKinds();
-  for (const Row& row : AllRows()) kinds.push_back(row.kind);
-  server::ActRequest request;
-  request.born = request.segment = SegmentIndex(1);
-  request.condition.version = 1;
-  request.keep.emplace().born = SegmentIndex(1);
-  request.keep->table = "table";
+  Create(w);
+  const std::string before = StateOf(w);
+  size_t refused = 0;
   for (const auto& [method, access] : w.nodes.node(1)->methods()) {
     if ((method & 0xff00) != rpc::kClientBase) continue;
-    CAPTURE(method);
-    CHECK(std::ranges::count(kinds, method, &Kind::method) > 0);
-    for (uint32_t what = 0; what < 256; ++what) {
-      request.what = method == server::kKeepMethod ? What::kDo : static_cast<What>(what);
-      request.keep->what = method == server::kKeepMethod ? static_cast<Keep>(what) : Keep::kRead;
-      if (!Decodes(request)) continue;
-      CAPTURE(what);
-      const Kind kind = KindOf(method, request);
-      const Repeat repeat = server::RepeatOf(method, request);
-      CHECK(std::ranges::count(kinds, request.what, &Kind::what) > 0);
-      if (kind.keep || repeat != Repeat::kNever) CHECK(HasRow(kind));
-      CHECK((repeat == Repeat::kAlways) == (std::ranges::count(HarmlessKinds(), kind) > 0));
+    CHECK(std::ranges::any_of(server::ActRows(), [method = method](const server::ActRow& row) {
+      return row.key.method == method;
+    }));
+    for (uint32_t what = 0; what <= static_cast<uint32_t>(What::kClaim) + 1; ++what) {
+      const server::ActRequest request{.log = "a", .what = static_cast<What>(what)};
+      if (server::FindAct(method, request) != nullptr) continue;
+      CAPTURE(method, what);
+      CHECK(server::RepeatOf(method, request) == Repeat::kNever);
+      const rpc::Call call(method, server::Encode(request).header, rpc::Payload(),
+                           w.nodes.world.now() + minutes(1));
+      const Status answer = w.Try(w.cluster().nodes().peers().To(NodeId(1))->Run(call));
+      refused += HasCause(answer, kCauseMalformedRequest) ? 1 : 0;
+      CHECK(absl::IsInvalidArgument(answer));
     }
   }
-  CHECK(server::RepeatOf(rpc::kClientBase + 0xff, request) == Repeat::kNever);
+  CHECK(refused > 50);
+  CHECK(StateOf(w) == before);
+}
+
+// ---- calls that have ended ----
+
+Task<Status> StepsOf(virtuallog::SharedLog* log, KeepRequest request) {
+  for (;;) {
+    const StatusOr<virtuallog::KeepReply> reply = co_await log->AskKeeper(request);
+    if (!reply.ok() || reply->done) co_return reply.status();
+  }
+}
+
+struct Setting {
+  std::string name;
+  Keep what;
+  std::function<void(World&)> before;
+  std::function<Status(World&, SharedGate)> earlier;
+  std::function<void(World&)> later;  // changes nothing
+};
+
+std::vector<Setting> Settings() {
+  const auto set = [](auto value) {
+    return [value](World& w, SharedGate gate) {
+      const auto request = RequestToSet(value, /*force=*/false);
+      request->condition.gate = std::move(gate);
+      return w.Try(w.Log().ChangeSettings(request));
+    };
+  };
+  const auto turn_off = [](Keep what) {
+    return [what](World& w, SharedGate gate) {
+      KeepRequest request = Request(w, what, /*force=*/true);
+      request.condition.gate = std::move(gate);
+      return w.Try(StepsOf(&w.Log(), request));
+    };
+  };
+  const auto hour = set(virtuallog::Retention{hours(1)});
+  const auto archive = set(ArchiveWithHistory(hours(1)));
+  const auto off = [](World& w) { (void)w.Must(w.Log().AskKeeper(RequestTo(Keep::kArchiveOff))); };
+  return {{"retention, none", Keep::kSetRetention, Nothing, hour, KeepForever},
+          {"retention, the old one", Keep::kSetRetention, KeepForADay, hour, KeepForADay},
+          {"archive on, off", Keep::kSetArchive, Nothing, archive, off},
+          {"archive settings, the old ones", Keep::kSetArchive, Archive, archive, Archive},
+          {"archive off, on", Keep::kArchiveOff, Archive, turn_off(Keep::kArchiveOff), Archive},
+          {"recall, on", Keep::kRecall, Archive, turn_off(Keep::kRecall), Archive}};
+}
+
+TEST_CASE("Late requests: an ended setting is not repeated, and a later success cancels it") {
+  const Setting setting = GENERATE(from_range(Settings()));
+  const bool certificates = GENERATE(true, false);
+  const bool cancelled = GENERATE(true, false);
+  CAPTURE(setting.name, certificates, cancelled);
+  World w(/*seed=*/1, certificates);
+  Create(w);
+  setting.before(w);
+  const std::string before = StateOf(w);
+  const auto gate = std::make_shared<EffectGate>();
+  Holder holder(w, Keeping(setting.what));
+  w.on_request = [&, hold = w.on_request](const SentRequest& sent) {
+    hold(sent);
+    if (!holder.held.empty()) gate->Close();
+  };
+  REQUIRE(absl::IsUnknown(setting.earlier(w, gate)));
+  CHECK(holder.copies == 0);
+  holder.Reconnect();
+  if (cancelled) setting.later(w);
+  holder.Deliver();
+  CHECK((StateOf(w) == before) == cancelled);
+}
+
+TEST_CASE("Late requests: a call that has ended before its attempt changes nothing") {
+  World w(/*seed=*/1, GENERATE(true, false));
+  Create(w);
+  consume::ConsumerOptions options;
+  options.name = "mail";
+  (void)w.Must(consume::OpenOrCreate(w.cluster(), &w.Log(), options));
+  const std::string before = StateOf(w);
+  const bool closed = false;
+  blocking::LogSession session{w.Log(), closed, nullptr, {}};
+  const auto gate = std::make_shared<EffectGate>();
+  gate->Close();
+  std::vector<Status> results;
+  namespace ops = blocking::ops;
+  for (const auto& call : {ops::Reconfigure(&session, "raft", "", false), ops::Seal(&session, ""),
+                           ops::SetRetention(&session, {hours(1)}),
+                           ops::SetArchive(&session, ArchiveWithHistory(hours(1)))}) {
+    REQUIRE(absl::IsUnknown(call.op.TimedOut()));
+    results.push_back(w.Try(call.attempt()));
+  }
+  results.push_back(w.Try(HoldOrCreate(&w.cluster(), "b", gate)));
+  results.push_back(w.Try(w.cluster().DeleteLog("a", {.gate = gate})));
+  results.push_back(w.Try(client::AttemptToDrain(&w.cluster(), gate, 3)));
+  results.push_back(w.Try(client::AttemptToRemove(&w.cluster(), gate, 4, false)));
+  results.push_back(w.Try(client::AttemptToSetReplication(&w.cluster(), gate, "a", {4})));
+  results.push_back(w.Try(consume::AttemptToSeek(&w.cluster(), {"a", "mail"}, Lsn(2), gate)));
+  results.push_back(w.Try(consume::AttemptToDelete(&w.cluster(), {"a", "mail"}, gate)));
+  for (const Status& result : results) CHECK_THAT(Message(result), Catch::Contains("has ended"));
+  CHECK(StateOf(w) == before);
+}
+
+Task<void> SwapAndTrim(virtuallog::SharedLog* log, const bool* stop, size_t* swaps) {
+  const std::unique_ptr<virtuallog::Appender> appender = log->NewAppender();
+  while (!*stop) {
+    const StatusOr<Lsn> at = co_await appender->Append("x");
+    const Status swapped = co_await log->Reconfigure("", "");
+    if (swapped.ok() && at.ok() && ++*swaps % 2 == 0) (void)co_await log->ForceTrim(*at);
+  }
+  co_await appender->Close();
+}
+
+TEST_CASE("Late requests: swaps and trims do not make a setting fail") {
+  World w(/*seed=*/1, GENERATE(true, false));
+  Create(w);
+  bool stop = false;
+  size_t swaps = 0;
+  w.Log().Spawn(SwapAndTrim(&w.Log(), &stop, &swaps));
+  for (int i = 1; i <= 10; ++i) {
+    REQUIRE(w.Try(w.Log().SetRetention({hours(i)})) == absl::OkStatus());
+    REQUIRE(w.Try(w.Log().SetArchive(ArchiveWithHistory(hours(i)))) == absl::OkStatus());
+  }
+  CHECK(swaps >= 4);
+  stop = true;
+  w.nodes.RunFor(seconds(15));
+}
+
+TEST_CASE("Open logs: a deleted one is freed once nothing uses it") {
+  World w(/*seed=*/1, GENERATE(true, false));
+  Create(w);
+  const auto hold = [&w](const std::string& name) {
+    return *w.Must(HoldOrCreate(&w.cluster(), name, nullptr));
+  };
+  virtuallog::HeldLog used = hold("used");
+  const std::weak_ptr<virtuallog::SharedLog> was_used = used;
+  const std::weak_ptr<virtuallog::SharedLog> unused = hold("unused");
+  const std::weak_ptr<virtuallog::SharedLog> alive = hold("alive");
+  const virtuallog::SharedLog* pinned = &w.Log();
+  for (const char* name : {"used", "unused", "a"}) (void)w.Must(w.cluster().DeleteLog(name));
+  w.nodes.RunFor(seconds(1));
+  CHECK(unused.expired());
+  CHECK(used->deleted());
+  used.reset();
+  w.nodes.RunFor(seconds(5));
+  CHECK(was_used.expired());
+  CHECK(pinned->deleted());
+  CHECK_FALSE(alive.expired());
+
+  // A node deletes it, as for another client, and this one never touches it again.
+  client::ActCall deletion{server::kReconfigureMethod, {.log = "alive", .what = What::kDelete}};
+  (void)w.Must(w.cluster().caller().Run(deletion));
+  w.nodes.RunFor(seconds(15));
+  for (const char* name : {"next", "last"}) {
+    (void)hold(name);
+    w.nodes.RunFor(seconds(1));
+  }
+  CHECK(alive.expired());
 }
 
 }  // namespace

@@ -5,6 +5,8 @@
 #include <cstdlib>
 #include <set>
 
+#include "admin/act_table.h"
+#include "base/effect_gate.h"
 #include "scenario/command_world.h"
 
 namespace vlog::testing::paused_commands_test {
@@ -19,6 +21,11 @@ struct Setting {
   void Note(T value, const Status& result) {
     if (result.ok()) last = value;
     if (absl::IsUnknown(result)) in_doubt.insert(value);
+  }
+  // For retention and archives, where a success cancels the earlier calls.
+  void NoteCancelling(T value, const Status& result) {
+    if (result.ok()) in_doubt.clear();
+    Note(value, result);
   }
   [[nodiscard]] bool MayBe(const T& value) const {
     return value == last || in_doubt.contains(value);
@@ -38,6 +45,29 @@ struct LogModel {
   Setting<Duration> keep_for;
   Setting<Duration> history;  // of its archive; 0: it has none
 };
+
+struct TimedCall {
+  explicit TimedCall(async::Scheduler& scheduler) : ended(scheduler) {}
+  async::Event ended;
+  Status result = absl::UnknownError("timed out");
+};
+
+Task<void> Attempt(SharedLog* log, std::shared_ptr<KeepRequest> request,
+                   std::shared_ptr<TimedCall> call) {
+  call->result = co_await log->ChangeSettings(std::move(request));
+  call->ended.NotifyAll();
+}
+
+// As a blocking call does it: the attempt outlives the timeout.
+Task<Status> SetWithin(SharedLog* log, std::shared_ptr<KeepRequest> request, Duration timeout) {
+  async::Scheduler& scheduler = log->env().scheduler();
+  const auto gate = request->condition.gate = std::make_shared<EffectGate>();
+  const auto call = std::make_shared<TimedCall>(scheduler);
+  log->Spawn(Attempt(log, std::move(request), call));
+  (void)co_await call->ended.Wait(scheduler.Now() + timeout);
+  gate->Close();
+  co_return call->result;
+}
 
 class Run {
  public:
@@ -121,15 +151,20 @@ class Run {
     SharedLog& log = *model->log;
     const Duration time = hours(Below(3));
     const std::string about = absl::StrCat(" ", log.name(), " ", time / hours(1));
+    const auto set = [&](const char* what, std::shared_ptr<KeepRequest> request) {
+      const Duration timeout = Below(2) == 0 ? milliseconds(400) : minutes(5);
+      return Call(what + about, SetWithin(&log, std::move(request), timeout));
+    };
     if (choice < 6) {
-      model->keep_for.Note(time, Call("retention" + about, log.SetRetention({time})));
+      model->keep_for.NoteCancelling(
+          time, set("retention", RequestToSet(virtuallog::Retention{time}, false)));
     } else if (choice == 6 && time > Duration(0)) {
       virtuallog::ArchiveOptions options = ArchiveWithHistory(time);
       options.local_for = virtuallog::kForever;
-      model->history.Note(time, Call("archive" + about, log.SetArchive(options)));
+      model->history.NoteCancelling(time, set("archive", RequestToSet(options, false)));
     } else if (choice == 6) {
-      model->history.Note(time, Call("archive off" + about,
-                                     log.AskKeeper(RequestTo(KeepRequest::What::kArchiveOff))));
+      const auto off = std::make_shared<KeepRequest>(RequestTo(KeepRequest::What::kArchiveOff));
+      model->history.NoteCancelling(time, set("archive off", off));
     } else if (choice == 7 && Below(3) == 0) {
       model->sealed.Note(true, Call("seal " + log.name(), log.SealLog("end")));
     } else if (choice < 9) {

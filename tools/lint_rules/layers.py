@@ -1,5 +1,6 @@
 """Who may include whom: every include against tools/layers.txt, which explains its own format."""
 
+import graphlib
 import re
 
 RULES = {
@@ -53,6 +54,25 @@ class Layers:
             for word in line.words:
                 if self.lookup(word + "/x")[1] != word:
                     raise ValueError(f"{path}: {line.name}: '{word}' has no line of its own")
+        self._check_sources(path)
+
+    def _check_sources(self, path):
+        """Each folder of src/ lists what it may include, and these lists permit no cycle."""
+        lines = [line for line in self.lines if line.name.split("/")[0] not in _CHECKED_FOLDERS]
+        for line in lines:
+            if line.everything:
+                raise ValueError(f"{path}: {line.name}: a folder of src/ must list what it may "
+                                 "include, instead of 'all'")
+        folders = {word for line in lines for word in line.words}
+        graph = {folder: set(self.lookup(folder + "/x")[0].words) for folder in folders}
+        for line in lines:
+            if line.is_file:
+                graph.setdefault(line.name.rpartition("/")[0], set()).update(line.words)
+        try:
+            graphlib.TopologicalSorter({name: allowed - {name} for name, allowed in graph.items()}).prepare()
+        except graphlib.CycleError as cycle:
+            raise ValueError(f"{path}: these folders may include each other in a cycle: "
+                             + ", ".join(reversed(cycle.args[1]))) from None
 
     def lookup(self, path):
         """(line, folder) that rule the file `path` (relative to src/, or tools/...), else Nones.

@@ -10,7 +10,7 @@ vlog_extensible_program(vlog VlogMain
           engine_commands.cc exit_code.cc flow.cc flow_commands.cc
           explain.cc input.cc log_commands.cc machine.cc main.cc node_commands.cc
           operate.cc progress_bar.cc other_commands.cc read.cc record_commands.cc report.cc revocation.cc shell.cc status.cc
-          status_json.cc status_text.cc table.cc verify.cc verify_cluster.cc
+          status_json.cc status_text.cc table.cc verify.cc verify_cluster.cc wait_notice.cc
           console/beside.cc console/command.cc
           console/console.cc console/flags.cc console/order_book.cc console/watch.cc demo/demo.cc
           demo/report.cc demo/run.cc demo/text.cc bench/command.cc bench/flags.cc

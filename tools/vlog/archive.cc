@@ -121,11 +121,8 @@ Task<int> TurnOn(Shell& shell, SharedLog* log, ArchiveArguments arguments) {
 Task<StatusOr<KeepReply>> Transfer(Shell& shell, SharedLog* log, KeepRequest request,
                                    std::string verb) {
   request.log = log->name();
-  request.born = log->known_chain()->born();
-  virtuallog::KeepService* service =
-      shell.on_cluster() ? shell.cluster().keep_service()
-                         : static_cast<embedded::Directory&>(shell.store()).keep_service();
-  return RunTransfer(&shell.scheduler(), service, std::move(request), std::move(verb));
+  const AskStep ask = std::bind_front(&SharedLog::AskKeeper, log);
+  return RunTransfer(&shell.scheduler(), ask, std::move(request), std::move(verb));
 }
 
 void SayLost(const KeepReply& reply) {
@@ -322,13 +319,13 @@ Task<StatusOr<virtuallog::KeepService*>> OpenKeepService(Shell& shell, Shell::Ac
   co_return (*directory)->keep_service();
 }
 
-Task<StatusOr<KeepReply>> RunTransfer(async::Scheduler* scheduler, virtuallog::KeepService* service,
-                                      KeepRequest request, std::string verb) {
+Task<StatusOr<KeepReply>> RunTransfer(async::Scheduler* scheduler, AskStep ask, KeepRequest request,
+                                      std::string verb) {
   request.more.reads_notes = true;
   ProgressLine progress(*scheduler, verb + " log " + request.log);
   std::set<std::string> said;
   for (KeepReply last;;) {
-    StatusOr<KeepReply> reply = co_await service->Serve(request);
+    StatusOr<KeepReply> reply = co_await ask(request);
     VLOG_CO_RETURN_IF_ERROR(reply);
     for (const std::string& note : reply->notes) {
       if (said.insert(note).second) Say("log " + request.log + ": " + note);

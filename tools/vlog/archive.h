@@ -46,9 +46,9 @@ Task<int> Restore(Shell& shell, RestoreArguments arguments);
 // The service of the directory or the cluster, for requests that name a store. A directory need
 // not have a log yet.
 Task<StatusOr<virtuallog::KeepService*>> OpenKeepService(Shell& shell, Shell::Access access);
+using AskStep = std::function<Task<StatusOr<virtuallog::KeepReply>>(virtuallog::KeepRequest)>;
 // Repeats a restore, repair or recall until it is done, and shows its progress and its notes.
-Task<StatusOr<virtuallog::KeepReply>> RunTransfer(async::Scheduler* scheduler,
-                                                  virtuallog::KeepService* service,
+Task<StatusOr<virtuallog::KeepReply>> RunTransfer(async::Scheduler* scheduler, AskStep ask,
                                                   virtuallog::KeepRequest request,
                                                   std::string verb);
 // As Fail(), with advice that fits an object store.

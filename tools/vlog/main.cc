@@ -185,6 +185,7 @@ int Main(int argc, char** argv) {
     return Fail(absl::InvalidArgumentError(unknown.empty() ? WithHint(app, error) : unknown));
   }
   if (Status fits = CheckValueLengths(app); !fits.ok()) return Fail(fits);
+  line.arguments().command = app.get_subcommands().front()->get_name();
   line.arguments().log_named = app.count("--log") > 0;
   TakeCredentials(&line.arguments().credentials);
   Status named = TakeVariables(line);

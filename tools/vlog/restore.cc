@@ -283,8 +283,8 @@ class RestoreRun {
     if (request.log.empty()) request.log = virtuallog::LogOfTable(table);
     const bool whole = !request.from && !request.until && !request.until_time;
     request.more.with_retention = whole && !cursors_.contains(request.log);
-    StatusOr<KeepReply> reply =
-        co_await RunTransfer(&shell_.scheduler(), service_, request, "restored");
+    const AskStep ask = std::bind_front(&virtuallog::KeepService::Serve, service_);
+    StatusOr<KeepReply> reply = co_await RunTransfer(&shell_.scheduler(), ask, request, "restored");
     if (!reply.ok()) co_return Report(request.log, reply.status());
     ArchivedRange range{table, "", request.from.value_or(Lsn()), request.until.value_or(Lsn())};
     if (!reply->ranges.empty()) range = reply->ranges.front();

@@ -10,6 +10,7 @@
 #include "engine/drivers/drivers.h"
 #include "exit_code.h"
 #include "virtuallog/log_names.h"
+#include "wait_notice.h"
 
 namespace vlog::cli {
 
@@ -28,7 +29,8 @@ Shell::Shell(GlobalArguments arguments) : arguments_(std::move(arguments)), out_
 Shell::~Shell() = default;
 
 int Shell::Run(Task<int> command) {
-  async::SpawnRoot(executor(), RunAndClose(std::move(command)));
+  WaitNotice notice(this);
+  async::SpawnRoot(executor(), RunAndClose(std::move(command), &notice));
   context_.run();
   out_.Flush();
   if (!out_.status().ok() && !out_.closed()) {
@@ -38,8 +40,9 @@ int Shell::Run(Task<int> command) {
   return exit_code_;
 }
 
-Task<void> Shell::RunAndClose(Task<int> command) {
+Task<void> Shell::RunAndClose(Task<int> command, WaitNotice* notice) {
   exit_code_ = co_await std::move(command);
+  notice->Stop();
   Status closed = co_await Close();
   // What was acknowledged is durable; only the next opening has more to read.
   if (!closed.ok()) Say("closing " + arguments_.directory + ": " + Message(closed));

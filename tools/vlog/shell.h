@@ -17,6 +17,7 @@ namespace vlog::cli {
 
 struct GlobalArguments {
   std::vector<std::string> words;  // as they were typed, without "vlog"
+  std::string command;             // "seal"
   std::string directory;
   std::string cluster;  // "host:port,..." or a URL; this or `directory`
   std::string engine;   // as it was typed; a URL is also put into `cluster`
@@ -30,6 +31,8 @@ struct GlobalArguments {
   enum class Missing { kMakeAndSay, kMake, kRefuse };
   Missing missing = Missing::kMakeAndSay;
 };
+
+class WaitNotice;
 
 class Shell {
  public:
@@ -93,7 +96,7 @@ class Shell {
   }
 
  private:
-  Task<void> RunAndClose(Task<int> command);
+  Task<void> RunAndClose(Task<int> command, WaitNotice* notice);
   Task<StatusOr<virtuallog::SharedLog*>> OpenOnCluster(bool make);
   Task<StatusOr<virtuallog::SharedLog*>> OpenInDirectory(Access access);
   // Says that the log was made. `near`: those that may have been meant.

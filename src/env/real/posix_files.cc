@@ -19,6 +19,7 @@
 #include <filesystem>
 
 #include "env/real/descriptor_reserve.h"
+#include "env/real/file_lock.h"
 #include "env/real/fork_guard.h"
 
 namespace vlog::env {
@@ -49,7 +50,7 @@ Status ErrnoStatus(int error, const std::string& what) {
 StatusOr<FileFacts> FactsOf(int fd, const std::string& name) {
   struct stat info {};
   if (::fstat(fd, &info) != 0) return ErrnoStatus(errno, "stat " + name);
-  return FileFacts{{info.st_dev, info.st_ino}, static_cast<uint64_t>(info.st_size)};
+  return FileFacts{{info.st_dev, info.st_ino}, static_cast<uint64_t>(info.st_size), info.st_nlink};
 }
 
 Status WriteAll(int fd, uint64_t offset, const BytesList& data, const std::string& name) {
@@ -214,10 +215,25 @@ class FileLock final : public DiskLock {
   ~FileLock() override {
     if (::getpid() == owner_) ::flock(fd_.get(), LOCK_UN);
     StopHiding(fd_.get());
+    if (directory_ == nullptr) return;
+    if (::getpid() == owner_) MarkDirectory(directory_->get(), F_UNLCK);
+    StopHiding(directory_->get());
+  }
+
+  // False: another writer is there, whose lock file was removed. A directory that cannot be
+  // opened or locked is protected by the file alone.
+  bool ClaimDirectory(const std::string& root) {
+    const int fd = OpenHiddenFromChildren(
+        [&] { return ::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); });
+    if (fd < 0) return true;
+    directory_ = std::make_unique<Descriptor>(fd);
+    MarkDirectory(fd, F_RDLCK);
+    return !IsMarkedByOther(fd);
   }
 
  private:
   Descriptor fd_;
+  std::unique_ptr<Descriptor> directory_;
   const pid_t owner_;
 };
 
@@ -235,6 +251,10 @@ StatusOr<std::unique_ptr<DiskLock>> LockFile(const std::string& root, const std:
     std::string holder = length > 0 ? "process " + std::string(pid) : "another process";
     while (!holder.empty() && holder.back() == '\n') holder.pop_back();
     return absl::AlreadyExistsError(path + " is locked by " + holder);
+  }
+  if (!lock->ClaimDirectory(root)) {
+    return absl::AlreadyExistsError(root +
+                                    " is locked by another process, whose lock file was removed");
   }
   std::string pid = std::to_string(::getpid()) + "\n";
   if (::ftruncate(fd, 0) != 0 || ::pwrite(fd, pid.data(), pid.size(), 0) < 0) {

@@ -39,6 +39,7 @@ using FileId = std::pair<uint64_t, uint64_t>;
 struct FileFacts {
   FileId id;
   uint64_t size = 0;
+  uint64_t links = 0;
 };
 StatusOr<FileFacts> FactsOf(int fd, const std::string& name);
 Status WriteAll(int fd, uint64_t offset, const BytesList& data, const std::string& name);

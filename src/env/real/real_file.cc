@@ -91,6 +91,12 @@ class RealFile final : public File, public std::enable_shared_from_this<RealFile
     return paths_.RunOn<StatusOr<uint64_t>>(paths_.reader, std::move(call));
   }
 
+  bool IsRemoved() override {
+    const StatusOr<FileFacts> now = FactsOf(fd_->get(), name_);
+    // Some file systems count no links.
+    return facts_.links > 0 && now.ok() && now->links == 0;
+  }
+
  private:
   using Self = std::shared_ptr<RealFile>;
 

@@ -1,6 +1,7 @@
 // What changes where registers are: the directory and the acceptor sets.
 #include <algorithm>
 
+#include "base/effect_gate.h"
 #include "consensus/quorum.h"
 #include "metastore/paxos/paxos_metastore.h"
 
@@ -126,6 +127,7 @@ Task<Status> PaxosMetastore::ChangeMembers(MemberChange members) {
     StatusOr<Directory> next = Outdated("the log catalog");
     if (!condition.version || Version(*condition.version) == decoded_version_)
       next = Change(directory, members);
+    if (const Status wanted = PassGate(condition.gate); !wanted.ok()) next = wanted;
     *refused = next.status();
     if (!next.ok() || *next == directory) return next.ok() && condition.repeated;
     directory = *std::move(next);

@@ -1,3 +1,3 @@
 #include "env/real/real_env.h"
-#include "loglets/raft/raft_core.h"
-#include "loglets/memory/memory_loglet.h"
+#include "loglets/sequencer/sequencer_core.h"
+#include "loglets/on_nodes/feed.h"

@@ -1,0 +1,71 @@
+#include "store/ops.h"
+
+#include "store/repeated_trim.h"
+#include "virtuallog/swap_guard.h"
+
+namespace vlog::blocking::ops {
+namespace {
+
+Task<Status> SwapToNamed(virtuallog::SharedLog* log, virtuallog::ReconfigureRequest request) {
+  const Status named = virtuallog::CheckNamedKind(request.kind);
+  VLOG_CO_RETURN_IF_ERROR(named);
+  co_return co_await log->Reconfigure(std::move(request));
+}
+
+LogCall<Status> Setting(LogSession* session, Op op,
+                        std::shared_ptr<virtuallog::KeepRequest> request) {
+  request->condition.gate = op.gate;
+  return {std::move(op).On(*session),
+          [session, request = std::move(request)] { return session->log.ChangeSettings(request); }};
+}
+
+}  // namespace
+
+LogCall<StatusOr<Lsn>> Tail(LogSession* session) {
+  return {Op(Late::kFailed, "reading the tail of log").On(*session),
+          [session] { return session->log.CheckTail(); }};
+}
+
+LogCall<StatusOr<Lsn>> LsnAt(LogSession* session, WallTime time) {
+  return {Op(Late::kFailed, "finding a time in log").On(*session),
+          [session, time] { return session->log.LsnAt(time); }};
+}
+
+LogCall<StatusOr<Lsn>> Trim(LogSession* session, Lsn to, bool force) {
+  const RepeatedTrim trim(session->log.name(), to, force);
+  return {Op(trim.op()).On(*session), [session, trim] { return trim(session->log); }};
+}
+
+// A late request only has the keeper upload sooner, so this needs no gate.
+LogCall<StatusOr<Lsn>> ArchiveNow(LogSession* session) {
+  return {Op(Late::kRepeatable, "archiving log").On(*session),
+          [session] { return session->log.ArchiveNow(); }};
+}
+
+LogCall<Status> Reconfigure(LogSession* session, std::string kind, std::string reason, bool force) {
+  const Op op = Op::Gated(Late::kOnce, "reconfiguring log").On(*session);
+  const virtuallog::ReconfigureRequest request{.kind = std::move(kind),
+                                               .reason = std::move(reason),
+                                               .allow_fewer_copies = force,
+                                               .gate = op.gate};
+  return {op, [session, request] { return SwapToNamed(&session->log, request); }};
+}
+
+LogCall<Status> Seal(LogSession* session, std::string reason) {
+  const Op op = Op::Gated(Late::kRepeatable, "sealing log").On(*session);
+  const virtuallog::ReconfigureRequest request{
+      .kind = virtuallog::kMarkerKind, .reason = std::move(reason), .gate = op.gate};
+  return {op, [session, request] { return session->log.Reconfigure(request); }};
+}
+
+LogCall<Status> SetRetention(LogSession* session, virtuallog::Retention retention) {
+  return Setting(session, Op::Gated(Late::kRepeatable, "setting the retention of log"),
+                 RequestToSet(retention, /*force=*/false));
+}
+
+LogCall<Status> SetArchive(LogSession* session, virtuallog::ArchiveOptions options) {
+  return Setting(session, Op::Gated(Late::kRepeatable, "setting the archive of log"),
+                 RequestToSet(std::move(options), /*force=*/false));
+}
+
+}  // namespace vlog::blocking::ops
