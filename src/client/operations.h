@@ -35,9 +35,15 @@ struct OperationResult {
 //   kInvalidArgument  there is no such node
 //   kPermissionDenied  the caller may not see all logs, or not change them
 Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress tell,
-                                      SharedGate gate = nullptr);
+                                      SharedGate gate);
+inline Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress tell) {
+  return Drain(cluster, node, std::move(tell), nullptr);
+}
 Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell,
-                                        SharedGate gate = nullptr);
+                                        SharedGate gate);
+inline Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell) {
+  return Undrain(cluster, node, std::move(tell), nullptr);
+}
 Task<StatusOr<OperationResult>> ReplaceDisk(Cluster& cluster, NodeId node, Progress tell);
 // Drains the node, re-replicates its sealed segments, retires its disk and forgets its address.
 // `allow_fewer_copies`: logs may be left with fewer than three replicas, or than their policy.
