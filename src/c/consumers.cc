@@ -38,6 +38,20 @@ Outcome OutcomeOfList(const std::vector<consume::ConsumerInfo>& consumers) {
   return outcome;
 }
 
+// Consumers are found by their log's name, which a later log may have by now.
+template <typename R>
+Task<R> UnlessDeleted(const blocking::LogSession* session, Task<R> call) {
+  if (session->log.deleted())
+    co_return absl::NotFoundError("the log '" + session->log.name() + "' was deleted");
+  co_return co_await std::move(call);
+}
+
+// A call on a consumer, which holds the consumer's log.
+Op OnConsumer(Op op, const vlog_log* log) {
+  op.log = log->log->session()->Hold();
+  return op;
+}
+
 Op StoringCursor(const vlog_consumer* consumer) {
   return {Late::kUnknown, "storing a consumer's cursor for log", consumer->log};
 }
@@ -53,9 +67,9 @@ vlog_op* vlog_consumer_open(vlog_log* log, const vlog_consumer_options* options)
     StatusOr<consume::ConsumerOptions> taken = TakeConsumer(options);
     VLOG_RETURN_IF_ERROR(taken);
     StoreLoop* loop = log->log->loop().get();
-    Op op = ops::OpenConsumer(log->log->session()->log.name());
-    auto make = [loop, op, taken = *taken](const auto&) {
-      return store::OpenConsumer(loop, op.name, taken, op.gate);
+    Op op = ops::OpenConsumer("").On(*log->log->session());
+    auto make = [loop, op, session = log->log->session(), taken = *taken](const auto&) {
+      return UnlessDeleted(session, store::OpenConsumer(loop, op.name, taken, op.gate));
     };
     return BeginTask<store::OpenedConsumer>(
         log->log->loop(), op, make, [loop, name = op.name](const store::OpenedConsumer& opened) {
@@ -157,10 +171,12 @@ vlog_op* vlog_consumer_list(vlog_log* log) {
 vlog_op* vlog_consumer_seek(vlog_log* log, const char* name, uint64_t to) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (log == nullptr) return Missing("log");
-    const Op op = Op::Gated(Late::kOnce, "seeking consumer", TextOr(name));
-    auto make = [loop = log->log->loop().get(), source = log->log->session()->log.name(), op,
+    const Op op = OnConsumer(Op::Gated(Late::kOnce, "seeking consumer", TextOr(name)), log);
+    auto make = [loop = log->log->loop().get(), session = log->log->session(), op,
                  to](const auto&) {
-      return consume::AttemptToSeek(&loop->store(), {source, op.name}, Lsn(to), op.gate);
+      return UnlessDeleted(
+          session,
+          consume::AttemptToSeek(&loop->store(), {session->log.name(), op.name}, Lsn(to), op.gate));
     };
     return BeginTask<Lsn>(log->log->loop(), op, make, ToOutcome);
   });
@@ -169,9 +185,10 @@ vlog_op* vlog_consumer_seek(vlog_log* log, const char* name, uint64_t to) {
 vlog_op* vlog_consumer_delete(vlog_log* log, const char* name) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (log == nullptr) return Missing("log");
-    const Op op = Op::Gated(Late::kOnce, "deleting consumer", TextOr(name));
-    auto make = [loop = log->log->loop().get(), source = log->log->session()->log.name(), op] {
-      return consume::AttemptToDelete(&loop->store(), {source, op.name}, op.gate);
+    const Op op = OnConsumer(Op::Gated(Late::kOnce, "deleting consumer", TextOr(name)), log);
+    auto make = [loop = log->log->loop().get(), session = log->log->session(), op] {
+      return UnlessDeleted(session, consume::AttemptToDelete(
+                                        &loop->store(), {session->log.name(), op.name}, op.gate));
     };
     return BeginTask(log->log->loop(), op, make);
   });

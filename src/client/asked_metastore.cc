@@ -99,13 +99,14 @@ Task<StatusOr<std::vector<std::string>>> AskedMetastore::List() {
   co_return std::move(reply->names);
 }
 
-Task<StatusOr<Version>> AskedMetastore::ChangeAcceptors(std::string log,
-                                                        std::vector<Replica> acceptors,
-                                                        Version expected) {
+Task<StatusOr<Version>> AskedMetastore::ChangeVoters(std::string log,
+                                                     std::vector<Replica> acceptors,
+                                                     Version expected, SharedGate gate) {
   ActCall call = MetastoreCallOf(server::kMembersActMethod, std::move(log),
                                  ActRequest::What::kChangeAcceptors);
   call.request.acceptors = std::move(acceptors);
   call.request.version = expected;
+  call.request.condition.gate = std::move(gate);
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);
   co_return reply->version;

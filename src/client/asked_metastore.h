@@ -28,7 +28,11 @@ class AskedMetastore final : public metastore::ClusterMetastore {
   size_t max_value_bytes() const override { return max_value_bytes_; }
 
   Task<StatusOr<Version>> ChangeAcceptors(std::string log, std::vector<Replica> acceptors,
-                                          Version expected) override;
+                                          Version expected) override {
+    return ChangeVoters(std::move(log), std::move(acceptors), expected, nullptr);
+  }
+  Task<StatusOr<Version>> ChangeVoters(std::string log, std::vector<Replica> acceptors,
+                                       Version expected, SharedGate gate);
   Task<Status> ChangeMembers(metastore::MemberChange change) override;
   Task<Status> ChangeAccess(metastore::AccessChange change, metastore::Act act) override;
   Task<Status> ChangeEngine(metastore::EngineStep step, EngineId engine) override;

@@ -129,6 +129,7 @@ Task<Status> Cluster::Find() {
                                       [this](const std::string& kind) { return AsksFor(kind); });
   metastore_ = std::make_unique<FollowingMetastore>(*env_, *caller_, [this] { ReadChainsAgain(); });
   keeper_ = std::make_unique<AskedKeeper>(*caller_, *metastore_);
+  logs_->after_free = [this](const std::string& log) { metastore_->DropCacheOf(log); };
   factory_.services().keep = keeper_.get();
   factory_.services().machine_hold = smr::FindSafeTrim;  // an engine may have no nodes
   factory_.services().record_limit = [this] { return members().max_record_bytes; };

@@ -8,6 +8,7 @@
 
 #include "client/asked_metastore.h"
 #include "metastore/cluster/routed_metastore.h"
+#include "metastore/paxos/paxos_metastore.h"
 
 namespace vlog::client {
 
@@ -38,6 +39,19 @@ class FollowingMetastore final : public metastore::RoutedMetastore {
     RoutedMetastore::EndWaits(log);
     if (direct_ != nullptr) direct_->EndWaits(log);
     asked_.EndWaits(log);
+  }
+  // For a log that this process no longer uses.
+  void DropCacheOf(const std::string& log) {
+    ForgetEnds(log);
+    if (auto* paxos = dynamic_cast<metastore::PaxosMetastore*>(nodes_.get()))
+      paxos->DropCacheOf(log);
+  }
+  // ChangeAcceptors(), which asks no further node once `gate` has closed.
+  Task<StatusOr<Version>> ChangeVoters(std::string log, std::vector<Replica> voters,
+                                       Version expected, SharedGate gate) {
+    if (nodes_ != nullptr)
+      return nodes_->ChangeAcceptors(std::move(log), std::move(voters), expected);
+    return asked_.ChangeVoters(std::move(log), std::move(voters), expected, std::move(gate));
   }
   std::string names_log() const override { return First().names_log(); }
   size_t known_logs() const override { return First().known_logs(); }

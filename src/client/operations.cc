@@ -3,6 +3,7 @@
 #include "absl/strings/str_join.h"
 #include "async/for_each.h"
 #include "base/effect_gate.h"
+#include "client/following_metastore.h"
 #include "client/rehome.h"
 #include "client/scrub.h"
 
@@ -31,8 +32,9 @@ Task<Status> MoveRegister(Cluster& cluster, RegisterMove move, Progress tell, Sh
   bool of_directory = move.log == metastore::kDirectoryLog;
   std::string what = of_directory ? "metastore" : "log " + move.log + ": its metastore register";
   std::string voters = Listed(NodesOf(move.acceptors));
-  StatusOr<Version> moved = co_await cluster.metastore().ChangeAcceptors(
-      move.log, std::move(move.acceptors), move.expected);
+  auto& registers = dynamic_cast<FollowingMetastore&>(cluster.metastore());
+  StatusOr<Version> moved =
+      co_await registers.ChangeVoters(move.log, std::move(move.acceptors), move.expected, gate);
   if (absl::IsAborted(moved.status())) co_return moved.status();
   if (!moved.ok()) co_return Annotate(moved.status(), what);
   tell(what + " now has its voters on nodes " + voters);

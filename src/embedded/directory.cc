@@ -79,6 +79,8 @@ Task<StatusOr<std::unique_ptr<Directory>>> Directory::OpenOn(std::shared_ptr<env
   }
   VLOG_CO_RETURN_IF_ERROR(opened);
   directory->MakeKeepers();
+  directory->logs_->after_free =
+      std::bind_front(&metastore::FileMetastore::DropCacheOf, directory->metastore_.get());
   co_return std::move(directory);
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_join.h"
+#include "base/effect_gate.h"
 #include "keep/keepers.h"
 #include "virtuallog/settings.h"
 
@@ -232,8 +233,9 @@ Task<Status> Keepers::StartArchive(Log log, KeepRequest request) {
   if (done.ok()) done = co_await log->ChangeKeepingOnce(std::move(change), request.condition);
   const virtuallog::Archive* now = log->known_chain()->archive();
   // After an error of the metastore the chain may still come to name the table.
-  const bool outdated = absl::IsAborted(done) && HasCause(done, kCauseOutdated);
-  if (!proposed || outdated || (done.ok() && now != nullptr && now->table != request.table)) {
+  const bool refused = (absl::IsAborted(done) && HasCause(done, kCauseOutdated)) ||
+                       (absl::IsCancelled(done) && done == PassGate(request.condition.gate));
+  if (!proposed || refused || (done.ok() && now != nullptr && now->table != request.table)) {
     request.what = What::kPurge;
     StatusOr<KeepReply> purged;
     do {

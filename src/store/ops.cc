@@ -36,10 +36,9 @@ LogCall<StatusOr<Lsn>> Trim(LogSession* session, Lsn to, bool force) {
   return {Op(trim.op()).On(*session), [session, trim] { return trim(session->log); }};
 }
 
-// A late request only has the keeper upload sooner, so this needs no gate.
 LogCall<StatusOr<Lsn>> ArchiveNow(LogSession* session) {
-  return {Op(Late::kRepeatable, "archiving log").On(*session),
-          [session] { return session->log.ArchiveNow(); }};
+  const Op op = Op::Gated(Late::kRepeatable, "archiving log").On(*session);
+  return {op, [session, gate = op.gate] { return session->log.ArchiveNow(nullptr, gate); }};
 }
 
 LogCall<Status> Reconfigure(LogSession* session, std::string kind, std::string reason, bool force) {

@@ -49,7 +49,10 @@ Task<StatusOr<SharedLog*>> LogTable::Pin(Task<StatusOr<HeldLog>> opening) {
 
 Task<void> LogTable::NoteDeletion(std::string name) {
   const auto found = open_.find(name);
-  if (found == open_.end()) co_return;
+  if (found == open_.end()) {
+    if (after_free) after_free(name);
+    co_return;
+  }
   const HeldLog log = found->second.use;
   (void)co_await log->ReadChain();
   if (log->deleted() && !pinned_.contains(log.get())) SweepSoon();
@@ -117,8 +120,11 @@ Task<void> LogTable::FreeUnused() {
     if (pinned) {
       kept_.push_back(std::move(log));
     } else {
+      // Unlike use_count(), this orders the last accesses of other threads before the rest.
+      each->use.reset();
       if (before_free) co_await before_free(log.get());
       co_await log->Close();
+      if (after_free && !open_.contains(log->name())) after_free(log->name());
     }
     each = deleted_.erase(each);
   }

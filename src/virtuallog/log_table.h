@@ -36,6 +36,8 @@ class LogTable {
 
   // Closes what was built on a log without holding it. May be null.
   std::function<Task<void>(SharedLog*)> before_free;
+  // No log of this name is open any more. May be null.
+  std::function<void(const std::string&)> after_free;
 
  private:
   struct Entry {

@@ -115,6 +115,7 @@ class SharedLog {
   // Returns the tail once all records below it are in the store. kUnavailable: no node can upload.
   Task<StatusOr<Lsn>> ArchiveNow();
   Task<StatusOr<Lsn>> ArchiveNow(std::function<void(Lsn archived, Lsn tail)> progress);
+  Task<StatusOr<Lsn>> ArchiveNow(std::function<void(Lsn, Lsn)> progress, SharedGate gate);
   // One attempt of either. The first one sets the condition of `request`, under which further
   // attempts are safe.
   Task<Status> ChangeSettings(std::shared_ptr<KeepRequest> request);

@@ -1,6 +1,7 @@
 // The calls of a log for retention and its archive.
 #include <algorithm>
 
+#include "base/effect_gate.h"
 #include "metastore/metastore.h"
 #include "virtuallog/seal_guard.h"
 #include "virtuallog/settings.h"
@@ -82,9 +83,16 @@ Task<StatusOr<Lsn>> SharedLog::LsnAt(WallTime time) {
 Task<StatusOr<Lsn>> SharedLog::ArchiveNow() { return ArchiveNow(nullptr); }
 
 Task<StatusOr<Lsn>> SharedLog::ArchiveNow(std::function<void(Lsn archived, Lsn tail)> progress) {
+  return ArchiveNow(std::move(progress), nullptr);
+}
+
+Task<StatusOr<Lsn>> SharedLog::ArchiveNow(std::function<void(Lsn, Lsn)> progress, SharedGate gate) {
   StatusOr<Lsn> tail = co_await CheckTail();
   VLOG_CO_RETURN_IF_ERROR(tail);
+  const Status wanted = PassGate(gate);
+  VLOG_CO_RETURN_IF_ERROR(wanted);
   KeepRequest request;
+  request.condition.gate = gate;
   request.what = KeepRequest::What::kArchiveSoon;
   request.from = *tail;
   StatusOr<KeepReply> reply = co_await AskKeeper(request);
@@ -93,6 +101,7 @@ Task<StatusOr<Lsn>> SharedLog::ArchiveNow(std::function<void(Lsn archived, Lsn t
   std::shared_ptr<const Chain> asked = context_.chain();
   for (;;) {
     if (deleted()) co_return context_.Deleted();
+    if (news.ok()) news = PassGate(gate);
     VLOG_CO_RETURN_IF_ERROR(news);
     std::shared_ptr<const Chain> chain = context_.chain();
     const Archive* archive = chain->archive();

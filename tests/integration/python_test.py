@@ -61,6 +61,22 @@ class InADirectory(embedding_rig.Rig):
         self.assertEqual(self.log.append(b"second"), 1)
         os.rename(self.path("moved"), self.path("data"))
 
+    def test_a_writer_leaves_a_new_directory_at_its_old_path_alone(self):
+        os.rename(self.path("data"), self.path("moved"))
+        with vl.open(self.path("data")) as other:
+            with self.assertRaisesRegex(vl.Error, "is now another directory"):
+                self.store.log("b")
+            self.assertEqual(other.logs(), [])
+        with contextlib.suppress(vl.Error):
+            self.store.close()
+
+    def test_the_handle_of_a_deleted_log_spares_the_consumers_of_a_later_one(self):
+        self.store.delete("a")
+        self.store.log("a").consumer("c").close()
+        for call in (lambda: self.log.seek_consumer("c", 0), lambda: self.log.delete_consumer("c"),
+                     lambda: self.log.consumer("d")):
+            self.assertRaises(vl.NotFound, call)
+
     def test_removing_the_lock_file_admits_no_second_writer(self):
         os.remove(self.path("data/LOCK"))
         with self.assertRaisesRegex(vl.Error, "whose lock file was removed"):

@@ -17,8 +17,8 @@ constexpr auto kBriefCommands = std::to_array<std::string_view>(
      "retention", "seal", "tail", "trim"});
 // These take as long as their data needs, and show their own progress.
 constexpr auto kLongCommands =
-    std::to_array<std::string_view>({"archive", "drain", "engine", "purge", "rebalance", "rehome",
-                                     "remove", "replace-disk", "restore", "undrain"});
+    std::to_array<std::string_view>({"archive", "backup", "drain", "engine", "purge", "rebalance",
+                                     "rehome", "remove", "replace-disk", "restore", "undrain"});
 
 std::vector<std::string> UnansweringNodes(client::Cluster& cluster) {
   std::vector<std::string> nodes;
@@ -55,6 +55,7 @@ void WaitNotice::TickLater() {
 
 std::string WaitNotice::Cause() const {
   const bool brief = std::ranges::count(kBriefCommands, shell_->arguments().command) > 0;
+  const std::string& command = shell_->arguments().command;
   if (!shell_->on_cluster()) return brief ? "the disk of " + shell_->arguments().directory : "";
   // Connecting has a short timeout, and its error names the addresses.
   if (!shell_->open()) return "";
@@ -64,9 +65,9 @@ std::string WaitNotice::Cause() const {
   if (!nodes.empty() && 2 * nodes.size() >= cluster.members().nodes.size())
     return "a majority of the nodes" + missing;
   if (!nodes.empty()) return "the cluster" + missing;
-  if (!brief) return "";
+  if (command == "archive" || command == "restore") return "the nodes and the object store";
   if (cluster.on_engine() != nullptr) return "the engine or its nodes";
-  return "the nodes, which all answer; 'vlog status' shows slow disks and links";
+  return "the nodes to finish; 'vlog status' shows slow disks and links";
 }
 
 }  // namespace vlog::cli

@@ -213,11 +213,12 @@ class FileLock final : public DiskLock {
   // A child that was forked has the same lock, not one of its own: it neither keeps what the owner
   // gives up nor gives up what the owner keeps.
   ~FileLock() override {
+    if (directory_ != nullptr) {
+      if (::getpid() == owner_) MarkDirectory(directory_->get(), F_UNLCK);
+      StopHiding(directory_->get());
+    }
     if (::getpid() == owner_) ::flock(fd_.get(), LOCK_UN);
     StopHiding(fd_.get());
-    if (directory_ == nullptr) return;
-    if (::getpid() == owner_) MarkDirectory(directory_->get(), F_UNLCK);
-    StopHiding(directory_->get());
   }
 
   // False: another writer is there, whose lock file was removed. A directory that cannot be

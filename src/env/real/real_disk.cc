@@ -13,6 +13,15 @@
 #include "env/real/posix_files.h"
 
 namespace vlog::env {
+namespace {
+
+std::optional<FileId> IdOfPath(const std::string& path) {
+  struct stat info {};
+  if (::stat(path.c_str(), &info) != 0) return std::nullopt;
+  return FileId{info.st_dev, info.st_ino};
+}
+
+}  // namespace
 
 RealDisk::RealDisk(async::Scheduler& scheduler, std::shared_ptr<RunQueue> queue, std::string root)
     : name_(std::move(root)), paths_(scheduler, std::move(queue)) {
@@ -26,10 +35,18 @@ std::string RealDisk::Path(const std::string& name) const {
   return name.empty() ? root_ : root_ + "/" + name;
 }
 
+Status RealDisk::CheckSameRoot() const {
+  const std::optional<FileId> now = locked_root_ ? IdOfPath(root_) : std::nullopt;
+  if (!now || now == locked_root_) return absl::OkStatus();
+  return absl::InternalError(
+      name_ + " was renamed or removed while it was open, and is now another directory");
+}
+
 Task<StatusOr<std::shared_ptr<File>>> RealDisk::Open(std::string name, OpenMode mode) {
   bool may_have_orphans = locks_ && !paths_.opened_direct;
   auto call = [this, path = Path(name), mode,
                may_have_orphans]() -> StatusOr<std::shared_ptr<File>> {
+    if (Status same = CheckSameRoot(); !same.ok()) return same;
     StatusOr<int> fd = descriptors_.Run([&] { return OpenFile(root_, path, mode); });
     VLOG_RETURN_IF_ERROR(fd);
     Status settled = may_have_orphans ? DirectTail::AwaitOrphans(*fd, path) : absl::OkStatus();
@@ -43,6 +60,7 @@ Task<StatusOr<std::shared_ptr<File>>> RealDisk::Open(std::string name, OpenMode 
 
 Task<Status> RealDisk::MakeDirectory(std::string name) {
   auto call = [this, path = Path(name)]() -> Status {
+    if (Status same = CheckSameRoot(); !same.ok()) return same;
     StatusOr<bool> made = descriptors_.Run([&] { return MakeFolder(root_, path); });
     if (!made.ok() || !*made) return made.status();
     return descriptors_.Run([&] { return SyncFolder(FolderOf(path)); });
@@ -58,7 +76,8 @@ Task<StatusOr<std::vector<std::string>>> RealDisk::List(std::string directory) {
 }
 
 Task<Status> RealDisk::Rename(std::string from, std::string to) {
-  auto call = [from = Path(from), to = Path(to)]() -> Status {
+  auto call = [this, from = Path(from), to = Path(to)]() -> Status {
+    if (Status same = CheckSameRoot(); !same.ok()) return same;
     if (::rename(from.c_str(), to.c_str()) == 0) return absl::OkStatus();
     return ErrnoStatus(errno, "rename " + from + " to " + to);
   };
@@ -66,7 +85,8 @@ Task<Status> RealDisk::Rename(std::string from, std::string to) {
 }
 
 Task<Status> RealDisk::Remove(std::string name) {
-  auto call = [path = Path(name)]() -> Status {
+  auto call = [this, path = Path(name)]() -> Status {
+    if (Status same = CheckSameRoot(); !same.ok()) return same;
     if (::unlink(path.c_str()) == 0) return absl::OkStatus();
     return ErrnoStatus(errno, "remove " + path);
   };
@@ -88,7 +108,9 @@ Task<StatusOr<uint64_t>> RealDisk::FreeBytes() {
 Task<StatusOr<std::unique_ptr<DiskLock>>> RealDisk::Lock(std::string name) {
   locks_ = true;
   auto call = [this, path = Path(name)] {
-    return descriptors_.Run([&] { return LockFile(root_, path); });
+    auto lock = descriptors_.Run([&] { return LockFile(root_, path); });
+    if (lock.ok()) locked_root_ = IdOfPath(root_);
+    return lock;
   };
   return paths_.RunOn<StatusOr<std::unique_ptr<DiskLock>>>(paths_.writer, std::move(call));
 }

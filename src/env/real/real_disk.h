@@ -3,6 +3,7 @@
 #define VLOG_ENV_REAL_REAL_DISK_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "async/scheduler.h"
@@ -37,10 +38,13 @@ class RealDisk final : public Disk {
 
  private:
   std::string Path(const std::string& name) const;
+  // On the writer's thread. kInternal if the locked directory was renamed and another has its path.
+  Status CheckSameRoot() const;
 
-  std::string name_;               // as the caller gave it
-  std::string root_;               // absolute, so that chdir() does not move an open directory
-  DescriptorReserve descriptors_;  // before the threads, which use it
+  std::string name_;  // as the caller gave it
+  std::string root_;  // absolute, so that chdir() does not move an open directory
+  std::optional<std::pair<uint64_t, uint64_t>> locked_root_;  // device and inode
+  DescriptorReserve descriptors_;                             // before the threads, which use it
   DiskPaths paths_;
   bool locks_ = false;  // it has asked for a lock, so no other process writes here
 };

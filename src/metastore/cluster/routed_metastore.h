@@ -17,6 +17,7 @@ class RoutedMetastore : public ClusterMetastore {
   Task<StatusOr<Versioned>> AwaitNewer(std::string log, Version known, Instant deadline) override;
   // An override calls this one too.
   void EndWaits(const std::string& log) override { ++ends_[log]; }
+  void ForgetEnds(const std::string& log) { ends_.erase(log); }
   Task<StatusOr<std::vector<std::string>>> List() override;
   Task<Status> CheckProtocol(Protocol protocol) override { return First().CheckProtocol(protocol); }
 

@@ -138,6 +138,12 @@ Task<StatusOr<Version>> FileMetastore::AwaitChange(std::string log, Version know
   }
 }
 
+void FileMetastore::DropCacheOf(const std::string& log) {
+  const auto found = registers_.find(log);
+  if (found != registers_.end() && !found->second.busy) registers_.erase(found);
+  ends_.erase(log);
+}
+
 void FileMetastore::EndWaits(const std::string& log) {
   ++ends_[log];
   changed_.NotifyAll();

@@ -26,6 +26,7 @@ class FileMetastore final : public Metastore {
   Task<StatusOr<Version>> AwaitChange(std::string log, Version known, Instant deadline) override;
   void EndWaits(const std::string& log) override;
   Task<StatusOr<std::vector<std::string>>> List() override;
+  void DropCacheOf(const std::string& log);  // for a log that this process no longer uses
 
  private:
   struct Register {

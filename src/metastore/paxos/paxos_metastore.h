@@ -58,6 +58,7 @@ class PaxosMetastore final : public ClusterMetastore {
   // Without another read: the acceptors tell the value with the news.
   Task<StatusOr<Versioned>> AwaitNewer(std::string log, Version known, Instant deadline) override;
   void EndWaits(const std::string& log) override;
+  void DropCacheOf(const std::string& log);  // for a log that this process no longer uses
   Task<StatusOr<std::vector<std::string>>> List() override;
   std::string names_log() const override { return kDirectoryLog; }
   size_t max_value_bytes() const override { return options_.max_value_bytes; }

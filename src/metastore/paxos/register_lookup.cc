@@ -274,4 +274,10 @@ Task<StatusOr<Anchor>> PaxosMetastore::ReadAcceptors(std::string log) {
   co_return anchor;
 }
 
+void PaxosMetastore::DropCacheOf(const std::string& log) {
+  known_.erase(log);
+  reserved_.erase(log);
+  ends_.erase(log);
+}
+
 }  // namespace vlog::metastore
