@@ -4,6 +4,7 @@
 import asyncio
 import contextlib
 import ctypes
+import gc
 import mmap
 import os
 import pathlib
@@ -159,6 +160,7 @@ class InADirectory(embedding_rig.Rig):
             return lsns, (await waiting)[0]
         def queues():
             return sum("eventfd" in os.path.realpath(path) for path in pathlib.Path("/proc/self/fd").iterdir())
+        gc.collect()  # of the stores of earlier tests
         before = queues()
         self.assertEqual(asyncio.run(main()), (list(range(3000)), (0, b"x")))
         self.assertEqual(queues(), before)

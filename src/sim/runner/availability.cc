@@ -74,12 +74,12 @@ void Availability::LookAtCalls(const std::string& host, CallType type, CallTally
     report->Fail(kRule, absl::StrCat(call(), " failed at ", Milliseconds(looked_at_),
                                      " although its replicas were well: ", Message(failure)));
   }
-  if (std::exchange(calls->served, false)) {
+  const bool served = std::exchange(calls->served, false);
+  const bool waits = calls->open > 0 || calls->waited > Duration(0);
+  if (served || (waits && !may_serve())) {
     calls->waited = Duration(0);
   } else if (calls->open > 0) {
-    calls->waited = may_serve() ? calls->waited + interval_ : Duration(0);
-  } else if (calls->waited > Duration(0) && !may_serve()) {
-    calls->waited = Duration(0);
+    calls->waited += interval_;
   }
   if (calls->waited <= stall_limit_) return;
   report->Fail(kRule,
