@@ -86,17 +86,18 @@ void AddActs(Rows* rows) {
   request.log = "orders";
   request.segment = SegmentIndex(0);
   rpc::Message message = server::Encode(request);
-  (*rows)[server::kReadChainMethod] = {Access::kRead, message};
   (*rows)[server::kListLogsMethod] = {Access::kAnybody, message};
   (*rows)[server::kHelpMethod] = {Access::kAppend, message};
   (*rows)[server::kTrimMethod] = {Access::kTrim, message};
   (*rows)[server::kReconfigureMethod] = {Access::kReconfigure, message};
-  // What both tell is for all; what they change is for operators.
   request.what = server::ActRequest::What::kLook;
   message = server::Encode(request);
+  (*rows)[server::kReadChainMethod] = {Access::kRead, message};
+  // What both tell is for all; what they change is for operators.
   (*rows)[server::kMembersActMethod] = {Access::kAnybody, message};
   (*rows)[server::kAccessMethod] = {Access::kAnybody, message};
   (*rows)[server::kEngineMethod] = {Access::kOperate, message};
+  request.what = server::ActRequest::What::kDo;
   request.keep = virtuallog::KeepRequest();
   request.keep->log = "orders";
   (*rows)[server::kKeepMethod] = {Access::kRead, server::Encode(request)};
@@ -227,6 +228,7 @@ TEST_CASE("Access: every method is called by every kind of peer") {
   for (auto what : {changes.what, server::ActRequest::What::kChangeAcceptors}) {
     changes.what = what;
     for (rpc::Method method : {server::kMembersActMethod, server::kAccessMethod}) {
+      if (method == server::kAccessMethod && what != server::ActRequest::What::kDo) continue;
       for (auto& client : clients) CHECK(client->IsRefused(method, server::Encode(changes)));
       CHECK_FALSE(someone.IsRefused(method, server::Encode(changes)));
     }

@@ -174,6 +174,7 @@ size_t BytesInFlight(const Settings& settings) {
   World world(settings);
   server::ActRequest wait;
   wait.log = "a";
+  wait.what = server::ActRequest::What::kLook;
   wait.version = world.log->chain_version();
   wait.wait = seconds(20);
   for (int i = 0; i < 12; ++i) {
