@@ -558,6 +558,23 @@ TEST_CASE("Late requests: every row of the table is played, and repeats as its p
   }
 }
 
+TEST_CASE("Late requests: every value that a node decodes has a row") {
+  const auto decodes = [](const server::ActRequest& request) {
+    rpc::Request received;
+    received.header = server::Encode(request).header;
+    return server::DecodeActRequest(received).ok();
+  };
+  for (uint32_t value = 0; value < 256; ++value) {
+    CAPTURE(value);
+    server::ActRequest request{.what = static_cast<What>(value)};
+    const auto has_it = [&](const server::ActRow& row) { return row.key.what == request.what; };
+    if (decodes(request)) CHECK(std::ranges::any_of(server::ActRows(), has_it));
+    request.what = What::kDo;
+    request.keep.emplace().what = static_cast<Keep>(value);
+    if (decodes(request)) CHECK(server::FindAct(server::kKeepMethod, request) != nullptr);
+  }
+}
+
 TEST_CASE("Late requests: a node refuses every request without a row") {
   World w(/*seed=*/1, /*certificates=*/true);
   Create(w);
