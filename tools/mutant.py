@@ -1,4 +1,4 @@
-"""Links programs in which one source file is replaced, from the objects of a build without unity sources."""
+"""Links programs in which one source file is replaced, from the objects of a finished build."""
 
 import functools
 import json
@@ -50,7 +50,9 @@ class Build:
             source = self.root / file
             replaced = {original: str(target), str(source): str(out / file)}
             compiler, *flags = (replaced.get(word, word) for word in self.compiles[original])
-            self._run([compiler, "-w", "-iquote", str(out / "src"), "-iquote", str(source.parent), *flags])
+            # A unity source includes its parts by their paths from the root.
+            self._run([compiler, "-w", "-iquote", str(out), "-iquote", str(out / "src"), "-iquote", str(source.parent),
+                       *flags])
         return str(target)
 
     def link_mutant(self, program: str, file: str, text: str, out: Path) -> Path:
