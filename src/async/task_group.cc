@@ -1,9 +1,31 @@
 #include "async/task_group.h"
 
 #include <boost/asio/co_spawn.hpp>
+#include <boost/asio/post.hpp>
 #include <exception>
 
+#include "async/step_counter.h"
+
 namespace vlog::async {
+namespace {
+
+Task<void> EndInLaterStep(Task<void> task, const StepCounter* counter) {
+  const uint64_t first_step = counter->steps();
+  co_await std::move(task);
+  if (counter->steps() != first_step) co_return;
+  const boost::asio::any_io_executor executor = co_await boost::asio::this_coro::executor;
+  co_await boost::asio::post(executor, boost::asio::use_awaitable);
+}
+
+// Before Boost 1.89, co_spawn posts once more after a task that has never waited. A simulated task
+// does that itself, so that a seed takes the same steps with every version.
+Task<void> WithFixedSteps(const boost::asio::any_io_executor& executor, Task<void> task) {
+  auto& context = boost::asio::query(executor, boost::asio::execution::context);
+  if (!boost::asio::has_service<StepCounter>(context)) return task;
+  return EndInLaterStep(std::move(task), &boost::asio::use_service<StepCounter>(context));
+}
+
+}  // namespace
 
 void TaskGroup::Spawn(Task<void> task) {
   ++active_;
@@ -11,11 +33,13 @@ void TaskGroup::Spawn(Task<void> task) {
     VLOG_CHECK(!error, "no exception leaves a task");
     if (--active_ == 0) idle_.NotifyAll();
   };
+  task = WithFixedSteps(scheduler_.executor(), std::move(task));
   boost::asio::co_spawn(scheduler_.executor(), std::move(task), std::move(done));
 }
 
 void SpawnRoot(boost::asio::any_io_executor executor, Task<void> task) {
   auto done = [](std::exception_ptr error) { VLOG_CHECK(!error, "no exception leaves a task"); };
+  task = WithFixedSteps(executor, std::move(task));
   boost::asio::co_spawn(std::move(executor), std::move(task), std::move(done));
 }
 

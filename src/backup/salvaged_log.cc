@@ -15,25 +15,6 @@ namespace {
 constexpr size_t kSalvageReadBytes = 1 << 20;
 constexpr size_t kSalvagedBodyBytes = 16 << 20;
 
-// Up to the first entry that is no sound batch.
-std::vector<loglets::StoredBatch> ToBatches(const loglets::Remains& remains,
-                                            const std::vector<storage::Entry>& entries,
-                                            const loglets::Remains::Place& place) {
-  std::vector<loglets::StoredBatch> batches;
-  for (const storage::Entry& entry : entries) {
-    std::vector<loglets::StoredBatch> held;
-    if (remains.to_batches) {
-      held = remains.to_batches(entry, place);
-    } else if (auto stored = remains.to_batch(entry)) {
-      held.push_back(*std::move(stored));
-    }
-    auto sound = [](const loglets::StoredBatch& each) { return ValidateBatch(each.batch).ok(); };
-    if (held.empty() || !std::ranges::all_of(held, sound)) break;
-    batches.insert(batches.end(), held.begin(), held.end());
-  }
-  return batches;
-}
-
 // An I/O error counts as corruption, so that another disk is tried.
 Task<StatusOr<storage::JournalRead>> ReadPlace(const SalvagedPart* part,
                                                loglets::Remains::Place place, size_t max_bytes) {
@@ -228,6 +209,24 @@ class SalvagedLog final : public LogSource {
 };
 
 }  // namespace
+
+std::vector<loglets::StoredBatch> ToBatches(const loglets::Remains& remains,
+                                            const std::vector<storage::Entry>& entries,
+                                            const loglets::Remains::Place& place) {
+  std::vector<loglets::StoredBatch> batches;
+  for (const storage::Entry& entry : entries) {
+    std::vector<loglets::StoredBatch> held;
+    if (remains.to_batches) {
+      held = remains.to_batches(entry, place);
+    } else if (auto stored = remains.to_batch(entry)) {
+      held.push_back(*std::move(stored));
+    }
+    auto sound = [](const loglets::StoredBatch& each) { return ValidateBatch(each.batch).ok(); };
+    if (held.empty() || !std::ranges::all_of(held, sound)) break;
+    batches.insert(batches.end(), held.begin(), held.end());
+  }
+  return batches;
+}
 
 std::vector<SalvagedPart> Salvage(storage::JournalView* journal, const LogletId& id,
                                   const loglets::Needs& needs) {

@@ -19,6 +19,11 @@ struct SalvagedPart {
   uint32_t stripe = 0;  // not 0: it holds bodies that the other parts point to
 };
 
+// The batches of entries that were read at `place`, up to the first entry that is no sound batch.
+std::vector<loglets::StoredBatch> ToBatches(const loglets::Remains& remains,
+                                            const std::vector<storage::Entry>& entries,
+                                            const loglets::Remains::Place& place);
+
 // What the journal holds of the loglet `id` and of its parts.
 std::vector<SalvagedPart> Salvage(storage::JournalView* journal, const LogletId& id,
                                   const loglets::Needs& needs);

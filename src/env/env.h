@@ -17,6 +17,7 @@
 
 namespace vlog::env {
 
+class Inspector;
 class Worker;
 
 // Thread rule: as the scheduler's. An Env outlives all that was built on it.
@@ -50,6 +51,9 @@ class Env {
 
   // This process, for messages and for the chain's "who".
   virtual std::string ProcessName() = 0;
+
+  // Null unless a simulator checks this run; see env/inspector.h.
+  virtual Inspector* inspector() { return nullptr; }
 };
 
 }  // namespace vlog::env

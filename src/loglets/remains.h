@@ -35,6 +35,9 @@ struct Remains {
   std::function<std::optional<StoredBatch>(const storage::Entry&)> to_batch;
   // Instead of `to_batch`, where an entry may hold several: those at this place.
   std::function<std::vector<StoredBatch>(const storage::Entry&, const Place&)> to_batches = {};
+  // The first records of stored batches whose offsets may depend on entries that this replica
+  // lacks.
+  std::vector<RecordId> unplaced = {};
 };
 
 // Offsets of the records that some streams of one loglet hold together.

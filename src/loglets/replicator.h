@@ -103,6 +103,8 @@ class Replicator {
   // A parcel that OnParcel() has skipped has arrived after all, and this member stores it. Forward
   // it here if other members may depend on this one for it.
   virtual void OnOvertakenParcel(Group& /*group*/, size_t /*from*/, const Parcel& /*parcel*/) {}
+  // The simulator calls it after each of the other methods. Use VLOG_CHECK, or throw.
+  virtual void CheckInvariants(const Group& /*group*/) const {}
 };
 
 // Whose acknowledgements commit a record.

@@ -25,6 +25,7 @@ LogletType WithClient(std::string name, Make make, Traits traits) {
                   }};
   type.traits = traits;
   type.traits.lists_parts = true;
+  type.traits.catches_up = true;
   return type;
 }
 
@@ -32,6 +33,7 @@ template <typename Make>
 LogletType OnLogServers(std::string name, Make make, Traits traits,
                         const std::string& protocol = "") {
   LogletType type = WithClient<loglets::SequencerKindOptions>(std::move(name), make, traits);
+  type.traits.catches_up = protocol.empty();  // A protocol may leave members out.
   type.restored_params = [traits, protocol](Replica self) {
     sequencer::Params params{{self}, 1, {self.node, Incarnation(1), self.disk}};
     params.min_in_sync = traits.in_sync ? 1 : 0;

@@ -33,6 +33,9 @@ struct Traits {
   bool pool = false;     // the named nodes are a pool, of which each part takes some
   bool owned = false;    // a client may order the records, and commits without telling the nodes
   bool lists_parts = false;  // nodes hold no loglet of a segment but those in Needs::groups()
+  // Without faults, each replica of an open loglet reaches its committed tail, as
+  // KindHost::Loglets() shows. The simulator checks that.
+  bool catches_up = false;
 };
 
 struct LogletType {

@@ -1,4 +1,5 @@
 #include "virtuallog/appender.h"
+#include "env/inspector.h"
 
 #include <algorithm>
 #include <map>
@@ -180,10 +181,24 @@ void Appender::Send() {
 
 void Appender::Take(Answer answer) {
   ++answers_;
-  if (answer.result.ok())
+  if (answer.result.ok()) {
     reconfigurer_.claimer().OnAcknowledged(segment_, *answer.result, answer.count);
+    ShowAcknowledged(segment_, answer.first, *answer.result, /*after_seal=*/false);
+  }
   Offset known_tail = answer.result.ok() ? Offset() : loglet_->TailHint();
   core_.OnResult(answer.first, std::move(answer.result), known_tail);
+}
+
+void Appender::ShowAcknowledged(const Segment& segment, SeqNo first, Offset offset,
+                                bool after_seal) {
+  if (env::Inspector* inspector = context_.env().inspector()) {
+    inspector->OnAcknowledged({{context_.log(), segment.index, segment.made.id},
+                               segment.made.kind,
+                               segment.made.params,
+                               offset,
+                               {core_.writer(), first},
+                               after_seal});
+  }
 }
 
 void Appender::WatchSoon() {

@@ -101,6 +101,7 @@ class Appender {
   Task<void> Freshen();
   void Deliver();
   // While nothing is answered: whether full disks are the reason, who waits has to hear of it.
+  void ShowAcknowledged(const Segment& segment, SeqNo first, Offset offset, bool after_seal);
   void WatchSoon();
   Task<void> AskWhy();
   std::string NoRoom(const loglets::FullDisks& full) const;

@@ -172,6 +172,8 @@ Task<Status> Appender::Resolve() {
     auto it = findings.found.find(each.first);
     if (it != findings.found.end() && safe) {
       RareBranch("resolve-found");
+      if (const Segment* sealed = context_.chain()->Find(segment_.index))
+        ShowAcknowledged(*sealed, each.first, it->second, /*after_seal=*/true);
       core_.ResolveFound(each.first, it->second);
     } else if (it != findings.found.end()) {
       RareBranch("resolve-few-copies");

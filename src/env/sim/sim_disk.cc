@@ -22,8 +22,8 @@ void CopySector(const std::string& from, std::string& to, uint64_t sector) {
 
 }  // namespace
 
-std::unique_ptr<SimDiskImage> SimDiskImage::Copy() const {
-  auto copy = std::make_unique<SimDiskImage>(world_);
+std::unique_ptr<SimDiskImage> SimDiskImage::CopyTo(SimWorld& world) const {
+  auto copy = std::make_unique<SimDiskImage>(world);
   std::map<const Inode*, std::shared_ptr<Inode>> copies;  // two names may share one file
   for (const auto& [name, inode] : durable_names_) {
     std::shared_ptr<Inode>& made = copies[inode.get()];

@@ -28,7 +28,8 @@ class SimDiskImage {
   void BelongTo(const std::string& host) { random_ = &world_.Stream("disk of " + host); }
 
   // What surely survives a crash now, as a disk of its own, without the knobs and counts.
-  std::unique_ptr<SimDiskImage> Copy() const;
+  std::unique_ptr<SimDiskImage> Copy() const { return CopyTo(world_); }
+  std::unique_ptr<SimDiskImage> CopyTo(SimWorld& world) const;
 
   // Power is lost: of what was not synced, a random subset of sectors and a random prefix of the
   // name changes survive.

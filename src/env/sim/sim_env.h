@@ -44,6 +44,7 @@ class SimEnv final : public Env {
   uint64_t RandomId() override;
   std::unique_ptr<Worker> NewWorker() override;
   std::string ProcessName() override { return name_; }
+  Inspector* inspector() override { return world_.inspector(); }
   void Warn(const std::string& line) override {
     if (see_warning_) see_warning_(line);
   }

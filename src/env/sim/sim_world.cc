@@ -121,7 +121,7 @@ bool SimWorld::Step() {
     paused->second.held.push_back({life, std::move(work)});
     return true;
   }
-  ++steps_;
+  steps_.Count();
   Trace("step", static_cast<uint64_t>(now_.since_start().count()) ^ (life << 48) ^ chosen);
   if (step_hook_) {
     step_hook_(life);
@@ -190,9 +190,9 @@ void SimWorld::Resume(LifeId life) {
 }
 
 bool SimWorld::RunUntil(absl::AnyInvocable<bool()> done, Instant limit) {
-  uint64_t most = steps_ + kLivelock;
+  uint64_t most = steps() + kLivelock;
   while (!done()) {
-    if (now_ > limit || steps_ > most || !Step()) return done();
+    if (now_ > limit || steps() > most || !Step()) return done();
   }
   return true;
 }

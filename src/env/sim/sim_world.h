@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "async/scheduler.h"
+#include "async/step_counter.h"
 #include "base/time.h"
 
 namespace vlog::env {
@@ -31,6 +32,7 @@ enum class Draws {
   kNamedStreams,
 };
 
+class Inspector;
 class SimWorld;
 
 // The draws of one part of the world: the schedule, a link, a disk, a client. Lives as long as the
@@ -121,7 +123,11 @@ class SimWorld final : public boost::asio::execution_context {
   // Folds something that happened into the trace hash.
   void Trace(std::string_view what, uint64_t value);
   uint64_t trace_hash() const { return trace_hash_; }
-  uint64_t steps() const { return steps_; }
+  uint64_t steps() const { return steps_.steps(); }
+
+  // For all processes of this world. May be null.
+  void SetInspector(Inspector* inspector) { inspector_ = inspector; }
+  Inspector* inspector() const { return inspector_; }
 
  private:
   friend class RandomStream;
@@ -159,7 +165,8 @@ class SimWorld final : public boost::asio::execution_context {
   absl::AnyInvocable<void(LifeId)> step_hook_;
   absl::AnyInvocable<void(const std::string&)> fault_hook_;
   uint64_t trace_hash_ = 0xcbf29ce484222325;
-  uint64_t steps_ = 0;
+  async::StepCounter& steps_ = boost::asio::use_service<async::StepCounter>(*this);
+  Inspector* inspector_ = nullptr;
 };
 
 }  // namespace vlog::env

@@ -1,4 +1,5 @@
 #include "loglets/electing/rehome_run.h"
+#include "env/inspector.h"
 
 #include <algorithm>
 #include <utility>
@@ -22,7 +23,9 @@ RehomeRun::RehomeRun(Order order, RehomeTiming timing)
     : order_(std::move(order)),
       timing_(timing),
       scheduler_(order_.before->env.scheduler()),
-      watch_(scheduler_) {}
+      watch_(scheduler_) {
+  timing_.chunk_bytes = env::LimitsOf(order_.before->env).RequestBytes(timing.chunk_bytes);
+}
 
 void RehomeRun::TakeSeats() {
   const on_nodes::Home& home = order_.home;

@@ -104,7 +104,7 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   }
 
   const Order order_;
-  const RehomeTiming timing_;
+  RehomeTiming timing_;
   async::Scheduler& scheduler_;
   StallWatch watch_;
   bool unpatched_ = false;   // this attempt could not replace all corrupt records

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/coding.h"
+#include "env/inspector.h"
 
 namespace vlog::loglets::electing {
 namespace {
@@ -54,8 +55,9 @@ HostedReplica::HostedReplica(std::shared_ptr<ReplicaContext> context, LogletId i
   }
   env::Env& env = context_->env;
   auto random = [&env] { return env.RandomId(); };
-  core_ = kind.new_core({params_, context_->self(), *recovered,
-                         context_->peers.identity().incarnation, std::move(random)});
+  core_ =
+      kind.new_core({params_, context_->self(), *recovered, context_->peers.identity().incarnation,
+                     std::move(random), env::LimitsOf(env)});
   trimmed_ = core_->trim_point();
   FollowRoundTrip();
 }

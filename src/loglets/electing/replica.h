@@ -167,6 +167,7 @@ class HostedReplica : public on_nodes::FeedSource,
   // Notes a change of the leader, and ends a leadership that is of no use.
   void JudgeLeader();
   void WatchCommits();
+  void ShowTo(env::Inspector& inspector, bool elected) const;
   void SettleSoon();
   void Settle();
   void Persist(ReplicaCore::Persist persist);

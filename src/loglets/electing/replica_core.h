@@ -183,6 +183,8 @@ class ReplicaCore {
   virtual uint64_t progress() const { return applied_end().value(); }
   // Tells a leader whether a member's node reports a full disk.
   virtual void SetFull(NodeId /*node*/, bool /*full*/) {}
+  // Of a leader, for the simulator: "term 5", or its ballot. "" if the type has neither.
+  virtual std::string term() const { return ""; }
 };
 
 }  // namespace vlog::loglets::electing

@@ -2,6 +2,7 @@
 #include <optional>
 #include <utility>
 
+#include "env/inspector.h"
 #include "loglets/electing/placement_core.h"
 #include "loglets/electing/replica.h"
 #include "loglets/electing/replica_client.h"
@@ -193,6 +194,7 @@ void HostedReplica::Settle() {
   if (writes_ == 0 && !refused_ && !unproven_) (void)commits_.Look(false, 0, Clock());
   if (!waiters_.empty()) TellWaiters();
   const bool led = std::exchange(leads_, core_->leader() == context_->self().node);
+  if (env::Inspector* inspector = context_->env.inspector()) ShowTo(*inspector, leads_ && !led);
   if (const auto feed = feed_.lock()) {
     feed->Changed();
     if (led && !leads_ && !core_->sealed())
@@ -210,6 +212,15 @@ void HostedReplica::Settle() {
   Arm();
   // Last of all: this may be the end of this object.
   if (forgettable() && context_->forget) context_->forget(id_);
+}
+
+void HostedReplica::ShowTo(env::Inspector& inspector, bool elected) const {
+  inspector.Check(*core_, core_->bytes_in_memory());
+  if (!elected || core_->term().empty()) return;
+  const rpc::Identity& self = context_->peers.identity();
+  inspector.Agree(
+      absl::StrCat("the leader of ", core_->term(), " of ", ToString(id_)),
+      absl::StrCat("node ", self.node.value(), " in incarnation ", self.incarnation.value()));
 }
 
 void HostedReplica::Persist(ReplicaCore::Persist persist) {

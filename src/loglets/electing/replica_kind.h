@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "base/protocol_limits.h"
 #include "loglets/electing/params.h"
 #include "loglets/electing/replica_core.h"
 #include "loglets/remains.h"
@@ -25,6 +26,7 @@ struct CoreSetup {
   const storage::StreamState& recovered;
   Incarnation incarnation;           // of the node's present life
   std::function<uint64_t()> random;  // uniform over all 64-bit values
+  ProtocolLimits limits = {};
 };
 
 // How a replica stands that nobody asked for since the node started.

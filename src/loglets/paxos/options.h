@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/protocol_limits.h"
 #include "base/round_trip.h"
 #include "base/send_window.h"
 #include "base/time.h"
@@ -54,13 +55,29 @@ struct PaxosOptions {
   Duration quorum_grace{0};  // a leader waits for a quorum this much longer than silence_max
   Duration distance{0};      // see SendWindow
 
+  PaxosOptions With(const ProtocolLimits& limits) const {
+    PaxosOptions out = *this;
+    out.heartbeat = limits.Heartbeat(heartbeat);
+    out.ask_for_time = limits.Heartbeat(ask_for_time);
+    out.silence_min = limits.Timeout(silence_min);
+    out.silence_max = limits.Timeout(silence_max);
+    out.prepare_bound = limits.Timeout(prepare_bound);
+    out.quorum_grace += limits.Resignation(silence_max) - out.silence_max;
+    out.window = limits.Window(window);
+    out.window_bytes = limits.WindowBytes(window_bytes);
+    out.request_bytes = limits.RequestBytes(request_bytes);
+    out.brief_bytes = std::min(brief_bytes, limits.RequestBytes(brief_bytes));
+    out.cache_bytes = limits.CacheBytes(cache_bytes);
+    return out;
+  }
+
   PaxosOptions Stretched(RoundTrip trip) const {
     PaxosOptions out = *this;
     out.distance = DistanceOf(trip);
     out.heartbeat = trip.Needed().Heartbeat(heartbeat);
     out.silence_min = trip.Needed().ElectionMin(silence_min);
     out.silence_max = trip.Needed().ElectionMax(silence_max);
-    out.quorum_grace = std::max(trip.ElectionMax(silence_max) - out.silence_max, Duration(0));
+    out.quorum_grace += std::max(trip.ElectionMax(silence_max) - out.silence_max, Duration(0));
     out.turn = trip.Needed().Exchange(turn);
     out.prepare_bound = trip.ElectionMax(prepare_bound);
     out.reply_bound = trip.Needed().Exchange(reply_bound);

@@ -32,6 +32,10 @@ Remains RemainsOfAcceptor(const storage::StreamState& state) {
   remains.committed = acceptor->applied().end();
   remains.tail = applied.end();
   remains.rank = rank;
+  for (const auto& [slot, accepted] : acceptor->accepted()) {
+    if (accepted.command.kind == paxos::Command::Kind::kBatch)
+      remains.unplaced.push_back({accepted.command.header.writer, accepted.command.header.first});
+  }
   remains.find = [acceptor, suffix](Offset from, Offset to) {
     if (from >= acceptor->applied().end()) {
       auto [first, batch] = *std::prev(suffix->upper_bound(from));
@@ -64,7 +68,8 @@ electing::ReplicaKind paxos::PaxosReplicaKind(PaxosOptions options) {
   kind.tombstones = "paxos-dropped";
   kind.new_state = [] { return std::make_unique<paxos::PaxosState>(); };
   kind.new_core = [options](electing::CoreSetup setup) {
-    return std::make_unique<paxos::PaxosReplica>(std::move(setup), options);
+    const PaxosOptions limited = options.With(setup.limits);
+    return std::make_unique<paxos::PaxosReplica>(std::move(setup), limited);
   };
   kind.view = [](const storage::StreamState& state) {
     const auto& paxos = static_cast<const paxos::PaxosState&>(state);

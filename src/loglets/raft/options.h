@@ -2,6 +2,7 @@
 #ifndef VLOG_LOGLETS_RAFT_OPTIONS_H_
 #define VLOG_LOGLETS_RAFT_OPTIONS_H_
 
+#include "base/protocol_limits.h"
 #include "base/round_trip.h"
 #include "base/time.h"
 #include "loglets/raft/follower_flow_core.h"
@@ -32,6 +33,21 @@ struct RaftOptions {
 
   // How long a leader that cannot commit leaves the elections to others.
   Duration longest_aside() const { return election_max * 8; }
+
+  RaftOptions With(const ProtocolLimits& limits) const {
+    RaftOptions out = *this;
+    out.flow.heartbeat = limits.Heartbeat(flow.heartbeat);
+    out.election_min = limits.Timeout(election_min);
+    out.election_max = limits.Timeout(election_max);
+    out.vote_patience = limits.Timeout(vote_patience);
+    out.check_quorum = limits.Resignation(check_quorum);
+    out.flow.window = limits.Window(flow.window);
+    out.flow.window_bytes = limits.WindowBytes(flow.window_bytes);
+    out.flow.request_bytes = limits.RequestBytes(flow.request_bytes);
+    out.max_load_bytes = limits.RequestBytes(max_load_bytes);
+    out.cache_bytes = limits.CacheBytes(cache_bytes);
+    return out;
+  }
 
   RaftOptions Stretched(RoundTrip trip) const {
     RaftOptions out = *this;

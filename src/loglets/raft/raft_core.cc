@@ -272,6 +272,9 @@ void RaftCore::CheckInvariants() const {
       leads || (appends_.empty() && seals_.empty() && behind_seal_.empty() && rounds_.idle()),
       "clients wait at leaders only");
   VLOG_CHECK(!leads || log_.last_term() == term(), "a leader's log ends in its term");
+  VLOG_CHECK(role_ < Role::kCandidate || log_.hard().vote == config_.self,
+             "a candidate or leader has voted for itself");
+  VLOG_CHECK(!leads || log_.hard_durable(), "a leader's term and vote are durable");
   VLOG_CHECK(!log_.state().impaired() || !leads, "who lost its state leads nobody");
 }
 

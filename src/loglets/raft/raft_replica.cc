@@ -114,7 +114,7 @@ electing::ReplicaKind RaftReplicaKind(RaftOptions options) {
   kind.tombstones = "raft-dropped";
   kind.new_state = [] { return std::make_unique<RaftState>(); };
   kind.new_core = [options](electing::CoreSetup setup) {
-    return std::make_unique<RaftReplica>(setup, options);
+    return std::make_unique<RaftReplica>(setup, options.With(setup.limits));
   };
   kind.view = [](const storage::StreamState& state) {
     const auto& raft = static_cast<const RaftState&>(state);

@@ -1,4 +1,5 @@
 #include "loglets/sequencer/loglet_client.h"
+#include "env/inspector.h"
 
 #include <utility>
 
@@ -13,7 +14,9 @@ LogletClient::LogletClient(env::Env& env, rpc::Peers& peers, LogletId id, Params
       encoded_params(EncodeParams(this->params)),
       timing_(timing),
       trims_(this->params),
-      changed_(env.scheduler()) {}
+      changed_(env.scheduler()) {
+  timing_.seal.repair = timing.seal.repair.With(env::LimitsOf(env));
+}
 
 void LogletClient::LearnTail(Offset committed) {
   if (committed <= known_tail_) return;

@@ -114,7 +114,7 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
   void Learn(size_t server, const ServerWord& word);
   void Call(NodeId node, rpc::Call call, rpc::CallDone done);
 
-  const ClientTiming timing_;
+  ClientTiming timing_;
   Offset known_tail_;
   bool sealed_ = false;
   TrimCore trims_;

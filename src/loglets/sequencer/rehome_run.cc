@@ -1,4 +1,5 @@
 #include "loglets/sequencer/rehome_run.h"
+#include "env/inspector.h"
 
 #include <algorithm>
 #include <utility>
@@ -26,6 +27,7 @@ RehomeRun::RehomeRun(std::shared_ptr<LogletClient> client, Home home, Offset end
       watch_(client_->env.scheduler()),
       words_(client_->params.replica_count()),
       moved_(client_->env.scheduler()) {
+  timing_.repair = timing.repair.With(env::LimitsOf(client_->env));
   result_.holds.resize(home_.params.replica_count());
   for (size_t server = 0; server < home_.comes.size(); ++server) {
     if (home_.comes[server]) session_->Hold(home_.params.replicas[server].node);

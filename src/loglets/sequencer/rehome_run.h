@@ -92,7 +92,7 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   std::shared_ptr<LogletClient> client_;
   const Home home_;
   const Offset end_;
-  const RehomeTiming timing_;
+  RehomeTiming timing_;
   const std::shared_ptr<MoveSession> session_;
   StallWatch watch_;
   std::vector<std::optional<ServerWord>> words_;  // of sealed servers; none: it gave no answer

@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/protocol_limits.h"
 #include "base/round_trip.h"
 #include "base/time.h"
 #include "loglets/sequencer/messages.h"
@@ -30,6 +31,9 @@ struct RepairOptions {
   Duration answer = std::chrono::milliseconds(300);  // a server that is silent for longer is lost
   Duration gather = std::chrono::milliseconds(300);  // for more servers while fewer than W hold
 
+  RepairOptions With(const ProtocolLimits& limits) const {
+    return {limits.RequestBytes(chunk_bytes), answer, gather};
+  }
   RepairOptions Stretched(RoundTrip trip) const {
     RepairOptions out = *this;
     out.answer = trip.Nested(answer);

@@ -208,7 +208,10 @@ uint64_t Router::Random(uint64_t bound) {
 void Router::Call(absl::FunctionRef<void()> code) {
   if (failed_) return;
   try {
-    return code();
+    code();
+    if (routing_.host.env.inspector() != nullptr && protocol_ != nullptr)
+      protocol_->CheckInvariants(*this);
+    return;
   } catch (const std::exception& error) {
     Complain(std::string("it threw an exception: ") + error.what());
   } catch (...) {

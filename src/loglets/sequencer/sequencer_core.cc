@@ -13,6 +13,18 @@ Status SealedError() {
 
 }  // namespace
 
+SequencerOptions SequencerOptions::With(const ProtocolLimits& limits) const {
+  SequencerOptions out = *this;
+  out.commit_bound = limits.Resignation(commit_bound);
+  out.lag_bound = limits.Timeout(lag_bound);
+  out.drain_bound = limits.Timeout(drain_bound);
+  out.flow.window = limits.Window(flow.window);
+  out.flow.window_bytes = limits.WindowBytes(flow.window_bytes);
+  out.flow.request_bytes = limits.RequestBytes(flow.request_bytes);
+  out.max_kept_bytes = limits.CacheBytes(max_kept_bytes);
+  return out;
+}
+
 SequencerCore::SequencerCore(Params params, SequencerOptions options)
     : params_(std::move(params)),
       options_(options),

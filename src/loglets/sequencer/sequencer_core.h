@@ -30,6 +30,7 @@
 
 #include <map>
 #include "base/backoff.h"
+#include "base/protocol_limits.h"
 #include "base/round_trip.h"
 #include "base/status.h"
 #include "base/time.h"
@@ -48,6 +49,8 @@ struct SequencerOptions {
   Duration commit_bound = std::chrono::milliseconds(500);  // without a commit while batches wait
   Duration lag_bound = std::chrono::milliseconds(250);     // the same, if an in-sync set may shrink
   Duration drain_bound = std::chrono::milliseconds(200);   // of draining and handing over
+
+  SequencerOptions With(const ProtocolLimits& limits) const;
 };
 
 using HandOverToken = uint64_t;  // of one seal through the sequencer, chosen by the shell

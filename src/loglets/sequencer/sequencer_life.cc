@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "env/inspector.h"
 #include "loglets/sequencer/loglet_client.h"
 #include "loglets/sequencer/owner_store.h"
 #include "loglets/sequencer/reach.h"
@@ -30,10 +31,10 @@ SequencerLife::SequencerLife(env::Env& env, rpc::Peers& peers, LogletId id, Para
     : env_(env),
       peers_(peers),
       id_(std::move(id)),
-      options_(options),
+      options_(options.With(env::LimitsOf(env))),
       timing_(timing),
       owner_(owner),
-      core_(std::move(params), options),
+      core_(std::move(params), options_),
       commits_(WatchOf(peers, core_.params())),
       owner_proof_(core_.params().owned() ? OwnerProof(core_.params()) : ""),
       links_(core_.params().replica_count()) {
@@ -211,6 +212,15 @@ void SequencerLife::HandOver(std::string proposal, rpc::Responder respond) {
 
 // ---- effects: records and answers leave before messages that carry neither ----
 
+// A loglet has one term, and its sequencer begins to lead when it assigns the first offset.
+void SequencerLife::ShowTo(env::Inspector& inspector) {
+  inspector.Check(core_, core_.bytes());
+  if (core_.assigned() == Offset() || std::exchange(shown_, true)) return;
+  inspector.Agree(
+      "the sequencer of " + ToString(id_),
+      absl::StrCat(env_.ProcessName(), " from ", Now().since_start().count(), " ns on"));
+}
+
 void SequencerLife::Settle() {
   if (ended_) return;
   FollowLoad();
@@ -223,6 +233,7 @@ void SequencerLife::Settle() {
     core_.HandOverTo(std::string(), kOwnWish, Now());
   }
   SequencerCore::Output output = core_.TakeOutput();
+  if (env::Inspector* inspector = env_.inspector()) ShowTo(*inspector);
   // One that has stopped and told everybody is silent: servers notice that it is gone.
   bool silent = finished() && output.appended.empty() && output.handed_over.empty();
   const auto send_stores = [&](bool with_records) {

@@ -152,6 +152,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   void Connect(size_t server);
   void Disconnect(size_t server);
   void Reconnect(size_t server, Duration pause);
+  void ShowTo(env::Inspector& inspector);
   void SettleSoon();
   void Settle();
   void Send(const SequencerCore::Store& store);
@@ -195,6 +196,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   std::optional<Instant> welcomed_at_;  // by W log servers
   std::optional<CacheBudget::Account> cache_;
   std::function<void(StoreRequest)> route_;
+  bool shown_ = false;  // to the inspector, as the leader
   bool started_ = false;
   bool ended_ = false;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "env/inspector.h"
 #include "loglets/on_nodes/feed.h"
 
 namespace vlog::loglets::sequencer {
@@ -157,6 +158,7 @@ void ServedLoglet::MarkGone(ServerCode code) {
 
 void ServedLoglet::Flush(storage::EntryClass small) {
   LogServerCore::Output output = core_.TakeOutput();
+  if (env::Inspector* inspector = context_->env.inspector()) inspector->Check(core_);
   for (LogServerCore::Persist& persist : output.persist) Persist(std::move(persist), small);
   for (const LogServerCore::Reply& reply : output.send) Answer(reply);
   if (const auto feed = feed_.lock()) feed->Changed();

@@ -94,6 +94,7 @@ class AcceptorCore {
   };
   Mark mark(const std::string& log) const { return {Find(log).version, open_slot(log).promised}; }
   std::map<std::string, Mark> marks() const;
+  size_t register_count() const { return registers_.size(); }
 
   std::string Encode() const;
   Status Decode(std::string_view data);

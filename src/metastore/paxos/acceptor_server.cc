@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
+#include "env/inspector.h"
 #include "metastore/paxos/register_wire.h"
 #include "metastore/paxos/value_delta.h"
 
@@ -187,11 +188,31 @@ Task<StatusOr<RegisterReply>> AcceptorServer::Decide(RegisterRequest request,
       busy_.erase(request.log);
       Tell(request.log);
       VLOG_CO_RETURN_IF_ERROR(written);
+      if (env::Inspector* inspector = env_.inspector()) ShowTo(*inspector, request.log);
       co_return std::move(output.send);
     }
     // Its state is being written: decide again on what comes of that.
     Status waited = co_await AwaitNews(request.log, Instant::Max());
     VLOG_CO_RETURN_IF_ERROR(waited);
+  }
+}
+
+// A ballot has one value, and so has a decided version.
+void AcceptorServer::ShowTo(env::Inspector& inspector, const std::string& log) const {
+  constexpr size_t kRegisterBytes = 64;
+  const AcceptorCore& state = core();
+  inspector.Check(state, kRegisterBytes * state.register_count());
+  const uint64_t version = state.version(log).value();
+  const auto name = [](const Bytes& value) {
+    return absl::StrCat("proposal ", ProposalOf(value.view()).value());
+  };
+  if (version > 0)
+    inspector.Agree(absl::StrCat("version ", version, " of the register '", log, "'"),
+                    name(state.chosen(log)));
+  if (const AcceptorState& open = state.open_slot(log); !open.accepted.none()) {
+    inspector.Agree(absl::StrCat("the value of ballot ", ToString(open.accepted), " for version ",
+                                 version + 1, " of the register '", log, "'"),
+                    name(open.value));
   }
 }
 

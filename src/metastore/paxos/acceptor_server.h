@@ -76,6 +76,7 @@ class AcceptorServer {
   Task<StatusOr<rpc::Message>> Info(rpc::Request request);
   Task<StatusOr<RegisterReply>> Decide(RegisterRequest request, storage::EntryClass entry_class);
   Task<Status> Persist(std::vector<AcceptorChange> changes, storage::EntryClass entry_class);
+  void ShowTo(env::Inspector& inspector, const std::string& log) const;
   Status CheckCluster(ClusterId cluster) const;
   Task<Status> Forget(std::string log);
   struct Decided {

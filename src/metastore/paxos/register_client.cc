@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "consensus/reachable.h"
+#include "env/inspector.h"
 #include "metastore/paxos/value_delta.h"
 
 namespace vlog::metastore {
@@ -74,6 +75,7 @@ StatusOr<Version> RunningOperation::Outcome() const {
 
 void RunningOperation::Pump() {
   OperationCore::Output output = core_.TakeOutput();
+  if (env::Inspector* inspector = context_->env.inspector()) inspector->Check(core_);
   pausing_ |= output.pause;
   for (RegisterOutgoing& outgoing : output.send) Send(std::move(outgoing));
   if (core_.result() || output.pause) {

@@ -76,6 +76,7 @@ std::vector<std::pair<CsvColumn, std::string>> CsvCells(const ComparedFile& file
   add(CsvGroup::kOrigin, "host_machine", CsvText(file.machine));
   add(CsvGroup::kOrigin, "scenario_text",
       CsvText(absl::StrJoin(absl::StrSplit(variant.scenario, '\n', absl::SkipEmpty()), "; ")));
+  add(CsvGroup::kOrigin, "run_mode", variant.mode);
   return cells;
 }
 
@@ -109,6 +110,7 @@ std::string VariantJson(const Variant& variant) {
   for (const std::string& line : variant.left_out) left_out.Raw(JsonString(line));
   JsonObject json;
   json.Text("name", variant.Label()).Text("kind", variant.kind).Text("scenario", variant.scenario);
+  json.Text("mode", variant.mode);
   json.Real("seconds", Millis(variant.period) / 1000).Raw("runs", runs.Finish());
   return json.Raw("choices", choices.Finish()).Raw("left_out", left_out.Finish()).Finish();
 }

@@ -29,6 +29,7 @@ struct Variant {
   std::vector<std::string> left_out = {};  // lines that the program could not run or check
   std::vector<ComparedRun> runs = {};      // by seed
   std::string scenario = {};  // its text, or the command line of a benchmark without a plan
+  std::string mode = {};      // as Scenario::ModeName()
 
   std::string Label() const;
   // A run that ended in its warm-up is left out. Only the lowest seed keeps its timelines.

@@ -2,11 +2,12 @@
 vlog_library(lab
   SOURCES actions.cc admin_commands.cc availability.cc rest_watch.cc swap_rule.cc
           cells.cc client_work.cc clients.cc coverage.cc disk_copies.cc embedded_sim.cc enumeration.cc expectations.cc
-          experiment.cc experiment_end.cc experiment_judge.cc experiment_lasting.cc
+          experiment.cc experiment_end.cc experiment_judge.cc experiment_lasting.cc experiment_replicas.cc
           faults.cc faults_disks.cc hardware.cc
           lasting_faults.cc leader.cc lifecycle.cc
           machine_trials.cc observations.cc operators.cc other_logs.cc play.cc play_result.cc
-          progress_watch.cc read_scenarios.cc run_key.cc run_report.cc seed_runs.cc seed_tally.cc shrink.cc shrink_run.cc
+          progress_watch.cc read_scenarios.cc replica_oracle.cc run_inspector.cc run_key.cc run_report.cc
+          seed_runs.cc seed_tally.cc shrink.cc shrink_run.cc
           sim.cc sim_main.cc status_line.cc trace.cc workload_set.cc
   DEPS vlog_measure vlog_workloads
   HEADERS VirtualLogDeps::cli11)
@@ -17,9 +18,8 @@ if(NOT TARGET vlog_lab)
 endif()
 
 set(built_in "")
-foreach(name quorum quorum-lossy cluster cluster-lossy cluster-disks cluster-kinds cluster-kinds-disks
-             cluster-certificates cluster-rivals raft-rivals consumers workflows replicas replica-mistakes kv
-             far-swaps random lasting lasting-three)
+foreach(name quorum cluster cluster-disks cluster-rivals elections raft-rivals consumers workflows replicas
+             replica-mistakes kv far-swaps random lasting lasting-three)
   file(READ built_in/${name}.vlog text)
   string(APPEND built_in "{\"${name}\", R\"vlog(${text})vlog\"},\n")
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS built_in/${name}.vlog)

@@ -149,10 +149,10 @@ Status Actions::Resolve(scenario::Process* who, uint64_t pick) const {
 }
 
 std::vector<scenario::Process> Actions::Expand(const scenario::Process& who) const {
-  if (who.role != Role::kZone) return {who};
+  if (who.role != Role::kZone && who.role != Role::kAll) return {who};
   std::vector<scenario::Process> all;
   for (uint64_t node : members_) {
-    if (scenario_.ZoneOf(NodeId(node)) == who.zone)
+    if (who.role == Role::kAll || scenario_.ZoneOf(NodeId(node)) == who.zone)
       all.push_back({Role::kNode, static_cast<uint32_t>(node)});
   }
   return all;

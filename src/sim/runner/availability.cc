@@ -11,6 +11,8 @@ namespace {
 
 // Above timeouts.suspect_max and the failover that follows.
 constexpr Duration kLocalStallLimit = std::chrono::seconds(5);
+// For so long a leader goes on without a quorum by default.
+constexpr Duration kLongestResignation = std::chrono::milliseconds(500);
 // A failover takes up to 40 round trips, and a second one may follow.
 constexpr int kStallRoundTrips = 80;
 
@@ -49,7 +51,10 @@ Availability::Availability(const scenario::Scenario& scenario)
   for (const scenario::TimedEvent& each : scenario.events) {
     if (const auto* slow = std::get_if<scenario::Slow>(&each.event)) one_way += slow->by.most;
   }
-  stall_limit_ = kLocalStallLimit + kStallRoundTrips * 2 * one_way + TransferTime(scenario);
+  const ProtocolLimits& limits = scenario.limits;
+  stall_limit_ = std::max(limits.Timeout(kLocalStallLimit), kLocalStallLimit) +
+                 limits.Resignation(kLongestResignation) - limits.Timeout(kLongestResignation) +
+                 kStallRoundTrips * 2 * one_way + TransferTime(scenario);
 }
 
 void Availability::Look(const Sample& sample, RunReport* report) {

@@ -47,12 +47,15 @@ Experiment::Experiment(const scenario::Scenario& scenario, uint64_t seed, const 
       progress_(scenario, nodes_, members_, report_),
       faults_(
           nodes_, members_, [this] { return RolesNow().leader; }, agenda_.weak_disk()),
+      oracle_(nodes_, members_, roles_, faults_, options.kinds.hosted()),
+      inspector_(scenario, seed, faults_, oracle_, report_),
       lifecycle_(nodes_, scenario, members_, faults_, report_,
                  [this](uint64_t node) { return AllKnow(node); }),
       availability_(scenario),
       times_(scenario.events.size()),
       life_(world().BeginLife()) {
   if (options.history) history_.KeepLines();
+  world().SetInspector(&inspector_);
   nodes_.SetClientKinds(options.kinds.clients);
   SetUpHardware(scenario, &nodes_);
   if (scenario.Has<scenario::Admin>()) nodes_.SetRehomeAfter(scenario::kLifecycleRehomeAfter);
@@ -71,6 +74,7 @@ Experiment::Experiment(const scenario::Scenario& scenario, uint64_t seed, const 
 }
 
 Experiment::~Experiment() {
+  world().SetInspector(nullptr);
   StopClients();
   nodes_.fabric.SetTap(nullptr);
   world().SetFaultHook(nullptr);
@@ -116,9 +120,10 @@ std::unique_ptr<LabClient> Experiment::Connect(const std::string& host, const st
   return opened.ok() ? std::move(client) : nullptr;
 }
 
-bool Experiment::Await(LabClient& client, Task<Status> task, const std::string& rule) {
+bool Experiment::Await(LabClient& client, Task<Status> task, const std::string& rule,
+                       Duration limit) {
   Outcome<Status> done = StartTask(client.env(), std::move(task));
-  RunUntil([&] { return done->has_value(); }, kFinalLimit);
+  RunUntil([&] { return done->has_value(); }, limit);
   Status result = done->value_or(absl::DeadlineExceededError("the operation timed out"));
   if (!result.ok() && Fine()) Fail(rule, Message(result));
   return Fine();
@@ -220,6 +225,7 @@ bool Experiment::Step() {
   }
   if (!world().Step()) return Fail("start", "the simulation is deadlocked: no event is pending");
   JudgeProtocolErrors();
+  inspector_.Turn();
   faults_.Turn();
   lifecycle_.Turn();
   if (operators_ != nullptr) operators_->Turn();

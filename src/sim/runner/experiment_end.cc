@@ -80,6 +80,9 @@ bool Experiment::Heal() {
 void Experiment::FinishWorkloads() {
   if (!Heal()) return;
   clients_->StopWritersAndReaders();
+  std::vector<std::string> logs;
+  for (const auto& driver : drivers_) logs.push_back(driver->log().name());
+  if (!CheckReplicas(*drivers_.front(), logs)) return;
   std::vector<Outcome<Status>> ends;
   ends.reserve(workloads_.size());
   for (size_t i = 0; i < workloads_.size(); ++i)
@@ -152,6 +155,7 @@ void Experiment::Recover() {
   if (client == nullptr) return;
   seen_.OnChain(client->log().chain_version(), *client->log().known_chain());
   open_kind_ = client->log().known_chain()->last().made.kind;
+  if (watched_ == kLabLog && !CheckReplicas(*client, PlainLogs(scenario_))) return;
   if (Await(*client, CheckPlainLogs(client.get()), "recovery") &&
       scenario_.archive_every > Duration(0))
     Await(*client, CheckArchives(client.get(), logs_), "archive");

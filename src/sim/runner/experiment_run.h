@@ -19,6 +19,7 @@
 #include "sim/runner/other_logs.h"
 #include "sim/runner/progress_watch.h"
 #include "sim/runner/rest_watch.h"
+#include "sim/runner/run_inspector.h"
 #include "sim/scenario/agenda.h"
 #include "sim/workloads/log_workload.h"
 
@@ -33,6 +34,7 @@ class Experiment {
  private:
   static constexpr Duration kStartLimit = std::chrono::minutes(1);
   static constexpr Duration kFinalLimit = std::chrono::minutes(5);
+  static constexpr Duration kCatchUpLimit = std::chrono::hours(1);  // while it makes progress
 
   env::SimWorld& world() { return nodes_.world; }
   bool Fine() { return report_.ok() && history_.ok() && faults_.violation().ok(); }
@@ -43,7 +45,8 @@ class Experiment {
   std::unique_ptr<LabClient> Connect(const std::string& host, const std::string& log,
                                      const std::string& rule);
   // Fails the run under `rule` unless the task succeeds.
-  bool Await(LabClient& client, Task<Status> task, const std::string& rule);
+  bool Await(LabClient& client, Task<Status> task, const std::string& rule,
+             Duration limit = kFinalLimit);
   bool AllKnow(uint64_t node);
   void StopClients();
 
@@ -101,6 +104,13 @@ class Experiment {
   std::string FindUnrepaired(const LastingFaults& lasting,
                              const std::vector<client::LogView>& logs);
 
+  // ---- after the healing; in experiment_replicas.cc ----
+
+  bool CheckReplicas(LabClient& client, const std::vector<std::string>& logs);
+  // Adds the log's chain to `chains`.
+  Task<Status> AwaitReplicas(LabClient* client, std::string name,
+                             std::map<std::string, virtuallog::Chain>* chains);
+
   // ---- after the end; in experiment_end.cc ----
 
   // The operations that were due before the end get some time, while the faults stay.
@@ -135,6 +145,8 @@ class Experiment {
   HardwareCounters counters_;
   ProgressWatch progress_;
   Faults faults_;
+  ReplicaOracle oracle_;
+  RunInspector inspector_;
   Lifecycle lifecycle_;
   Availability availability_;
   RestWatch rest_;

@@ -12,6 +12,7 @@ void SetUpHardware(const scenario::Scenario& scenario, NodeWorld* nodes) {
   auto small = [](const scenario::Run& run) { return run.name == "mixed" || run.name == "rivals"; };
   if (!scenario.Measures() && std::ranges::all_of(scenario.runs, small))
     nodes->SetSegmentBytes(2 * MaxBatchBytes(scenario.write.bytes));
+  nodes->SetProtocolLimits(scenario.limits);
   nodes->fabric.SetDelay(scenario.delay.least, scenario.delay.most);
   nodes->fabric.SetBandwidth(scenario.link_bytes_per_second);
   nodes->SetZones([&scenario](uint64_t node) { return scenario.ZoneOf(NodeId(node)); });

@@ -224,6 +224,7 @@ int Play::PlayScenario(const std::string& file, const scenario::Scenario& scenar
   uint64_t first_hash = 0;
   std::vector<measure::Variant>& variants = compared_.back().variants;
   variants.push_back({scenario.choices, scenario.log.kind, scenario.end - scenario.warmup});
+  variants.back().mode = scenario.ModeName();
   variants.back().scenario = on_directory() ? "" : scenario::Print(scenario);
   SeedTally tally(NameOf(file, scenario), KindsOfSwaps(scenario, kinds_), options_.swaps_a_pair);
   if (options_.swaps_a_pair > 0 && !tally.has_pairs())

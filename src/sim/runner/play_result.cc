@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "sim/runner/availability.h"
+#include "sim/scenario/draw.h"
 #include "sim/scenario/parse.h"
 
 namespace vlog::testing {
@@ -15,7 +16,10 @@ constexpr double kSurelyHappens = 5;
 
 double TimesDue(const scenario::Scenario& scenario, size_t event) {
   const auto* sometimes = std::get_if<scenario::Sometimes>(&scenario.events[event].when);
-  if (scenario.draw.thousandths > 0) return 0;
+  const bool varies = scenario.vary.contains(scenario::Aspect::kSwaps) &&
+                      std::holds_alternative<scenario::Swap>(scenario.events[event].event) &&
+                      scenario::Repeats(scenario.events[event].when);
+  if (scenario.draw.thousandths > 0 || varies) return 0;
   if (sometimes == nullptr) return kSurelyHappens;
   // Most procedures are skipped, because another one runs or the cluster cannot take them.
   double share = std::holds_alternative<scenario::Admin>(scenario.events[event].event) ? 0.1 : 1;
@@ -50,7 +54,9 @@ void PlayResult::Add(uint64_t seed, const RunReport& report) {
     longest_pause_ = report.longest_pause;
     pause_seed_ = seed;
   }
-  for (const auto& [event, line] : report.happened) ++happened_.at(event);
+  for (const auto& [event, line] : report.happened) {
+    if (event != scenario::kDrawnEvent) ++happened_.at(event);
+  }
   for (const auto& [fault, count] : report.faults) faults_[fault].Add(count);
   if (report.ok()) return;
   ++failed_;
@@ -109,7 +115,7 @@ std::string PlayResult::Text() const {
   if (swaps_under_load_ > swaps_)
     absl::StrAppend(&text, "; with the workloads' own, ", swaps_under_load_,
                     " swaps were under load");
-  text += "\n";
+  absl::StrAppend(&text, "; mode ", scenario_.ModeName(), "\n");
   for (const auto& [rule, broken] : broken_) text += Text(rule, broken);
   for (size_t event : missing_) {
     absl::StrAppend(&text, "  ", Place(scenario_.lines.events[event]),

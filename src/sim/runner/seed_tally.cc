@@ -42,10 +42,10 @@ std::string SeedTally::Add(uint64_t seed, const RunReport& report) {
   for (const auto& [kinds, count] : report.swaps_by_kinds) {
     if (pairs_.contains(kinds)) pairs_[kinds] += count;
   }
-  return absl::StrFormat("seed %u  %s  %s  hash %016x  acked %u  swaps %u  steps %u%s%s\n", seed,
-                         name_, report.ok() ? "ok" : "FAILED", report.trace_hash, report.acked,
-                         report.SwapsUnderLoad(), report.steps, Text(faults),
-                         pairs_.empty() ? "" : Text(report.swaps_by_kinds));
+  return absl::StrFormat(
+      "seed %u  %s  %s  hash %016x  acked %u  swaps %u  steps %u%s%s  mode checking\n", seed, name_,
+      report.ok() ? "ok" : "FAILED", report.trace_hash, report.acked, report.SwapsUnderLoad(),
+      report.steps, Text(faults), pairs_.empty() ? "" : Text(report.swaps_by_kinds));
 }
 
 bool SeedTally::HasAllPairs() const {
@@ -54,8 +54,8 @@ bool SeedTally::HasAllPairs() const {
 }
 
 std::string SeedTally::Summary() const {
-  return absl::StrFormat("%-14s %s  seeds %u  acked %u  swaps %u  repeated %u%s\n", name_,
-                         failures_ == 0 ? "ok" : "FAILED", seeds_, acked_, swaps_, repeated_,
+  return absl::StrFormat("%-14s %s  seeds %u  acked %u  swaps %u  repeated %u%s  mode checking\n",
+                         name_, failures_ == 0 ? "ok" : "FAILED", seeds_, acked_, swaps_, repeated_,
                          Text(faults_)) +
          (pairs_.empty() ? "" : absl::StrFormat("%-14s swaps under load%s\n", name_, Text(pairs_)));
 }

@@ -106,6 +106,13 @@ class Shrinker {
     attempt([&](Scenario& s) { s.rehome_after = usual.rehome_after; });
     attempt([&](Scenario& s) { s.write.bytes = usual.write.bytes; });
     attempt([&](Scenario& s) { s.delay = usual.delay; });
+    attempt([&](Scenario& s) { s.limits.timeout_percent = usual.limits.timeout_percent; });
+    attempt([&](Scenario& s) { s.limits.resign_percent = usual.limits.resign_percent; });
+    for (size_t ProtocolLimits::*size :
+         {&ProtocolLimits::window, &ProtocolLimits::request_bytes, &ProtocolLimits::cache_bytes})
+      attempt([&](Scenario& s) { s.limits.*size = 0; });
+    // Otherwise the disks may decide the mode.
+    if (now_.mode != usual.mode) attempt([&](Scenario& s) { s.disks = usual.disks; });
     attempt([&](Scenario& s) { s.log.place = usual.log.place; });
     attempt([&](Scenario& s) { s.nodes = std::min(s.nodes, usual.nodes); });
     for (size_t i = 0; i < now_.events.size(); ++i) {

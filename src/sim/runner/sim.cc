@@ -73,8 +73,14 @@ const std::vector<SimScenario>& SimScenarios() {
 }
 
 const SimScenario* FindSimScenario(const std::string& name) {
+  const std::map<std::string, std::string> aliases = {{"quorum-lossy", "quorum"},
+                                                      {"cluster-lossy", "cluster"},
+                                                      {"cluster-kinds", "cluster"},
+                                                      {"cluster-certificates", "cluster"},
+                                                      {"cluster-kinds-disks", "cluster-disks"}};
+  const std::string& wanted = aliases.contains(name) ? aliases.at(name) : name;
   for (const SimScenario& scenario : SimScenarios()) {
-    if (scenario.name == name) return &scenario;
+    if (scenario.name == wanted) return &scenario;
   }
   return nullptr;
 }

@@ -33,7 +33,7 @@ struct SimScenario {
 };
 
 const std::vector<SimScenario>& SimScenarios();
-// Null if there is none of this name.
+// Also by the names that SimScenarios() leaves out, such as cluster-kinds. Null if there is none.
 const SimScenario* FindSimScenario(const std::string& name);
 
 // With fewer swaps under load a run proves too little.

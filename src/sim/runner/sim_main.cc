@@ -194,8 +194,9 @@ StatusOr<int> RunArguments(const CLI::App& app, LabArguments lab, LabKinds kinds
     play->program = app.get_name();
     if (app.count("--shrink") + app.count("--smallest") == 0) play->shrink_for = Duration(0);
     for (const SimScenario& each : SimScenarios()) {
-      if (play->all || each.name == lab.scenario) play->files.push_back(each.name);
+      if (play->all) play->files.push_back(each.name);
     }
+    if (FindSimScenario(lab.scenario) != nullptr) play->files.push_back(lab.scenario);
     if (play->files.empty())
       return absl::InvalidArgumentError("there is no scenario '" + lab.scenario +
                                         "'; --list names them");
@@ -212,7 +213,8 @@ int RunSimProgram(CLI::App& app, int argc, char** argv, LabKinds kinds) {
   const std::string name = app.get_name();
   app.description(
       "Run scenario files or built-in simulations (--list) in a deterministic simulator with\n"
-      "fault injection and virtual time. The same scenario and seed always produce the same run.");
+      "fault injection and virtual time. The same version, scenario and seed produce the same "
+      "run.");
   app.footer(absl::StrCat("Examples:\n  ", name, " race.vlog --seeds 100\n  ", name,
                           " --seeds 200\n  ", name, " --scenario cluster --seed 17 --trace"));
   LabArguments lab;

@@ -285,6 +285,13 @@ Status CheckSetting(const Scenario& scenario, std::string_view setting) {
   if (setting == "warmup") return CheckTime(scenario, At{scenario.warmup});
   if (setting == "mix") return NeedsWriters(scenario);
   if (setting == "target") return CheckTarget(scenario);
+  if (setting == "mode") {
+    if (scenario.Measures() ||
+        (scenario.batch_bytes == 0 && scenario.target == Target::kLog && scenario.logs == 1))
+      return absl::OkStatus();
+    return Refused(
+        "'batches', 'logs' and 'target' need the mode 'measuring'; remove them or this line");
+  }
   if (setting == "resting") {
     return scenario.lasting > Duration(0)
                ? absl::OkStatus()

@@ -7,6 +7,93 @@
 #include "sim/scenario/check.h"
 
 namespace vlog::scenario {
+namespace {
+
+using std::chrono::microseconds;
+using std::chrono::milliseconds;
+
+// Each aspect has its own dice, so that leaving one out does not change the others.
+class AspectDice {
+ public:
+  AspectDice(uint64_t seed, Aspect aspect)
+      : sequence_({seed, seed >> 32, static_cast<uint64_t>(aspect)}), dice_(sequence_) {}
+
+  template <typename T>
+  T OneOf(std::initializer_list<T> values) {
+    return values.begin()[dice_() % values.size()];
+  }
+
+ private:
+  std::seed_seq sequence_;
+  std::mt19937_64 dice_;
+};
+
+ProtocolLimits DrawLimits(AspectDice dice) {
+  ProtocolLimits limits;
+  limits.timeout_percent = dice.OneOf<uint32_t>({50, 100, 100, 200});
+  limits.resign_percent = dice.OneOf<uint32_t>({100, 400, 1000});
+  limits.window = dice.OneOf<size_t>({0, 0, 1, 2, 32});
+  limits.request_bytes = dice.OneOf<size_t>({0, 0, 256, 4096});
+  limits.cache_bytes = dice.OneOf<size_t>({0, 1, 16384});
+  return limits;
+}
+
+// Returns false if the event never happens at that rate.
+bool SlowDownSwap(uint32_t percent, Duration end, TimedEvent* event) {
+  if (!std::holds_alternative<Swap>(event->event) || !Repeats(event->when)) return true;
+  if (percent == 0) return false;
+  if (auto* every = std::get_if<Every>(&event->when)) {
+    every->period = std::min(every->period / percent, end / 100 + Duration(1)) * 100;
+    return every->period < end;
+  }
+  uint64_t& rate = std::get<Sometimes>(event->when).a_second.thousandths;
+  rate = rate * percent / 100;
+  return rate > 0;
+}
+
+void Vary(uint64_t seed, Scenario* scenario, std::vector<size_t>* kept) {
+  const std::set<Aspect> aspects = std::exchange(scenario->vary, {});
+  // A drawn disk latency must not make the run a measurement.
+  scenario->mode = scenario->Measures() ? Mode::kMeasuring : Mode::kChecking;
+  if (aspects.contains(Aspect::kDisks)) {
+    scenario->disks.latency = AspectDice(seed, Aspect::kDisks)
+                                  .OneOf<Span>({Disks().latency,
+                                                Disks().latency,
+                                                {microseconds(100), milliseconds(2)},
+                                                {milliseconds(2), milliseconds(5)},
+                                                {microseconds(100), milliseconds(20)}});
+  }
+  if (aspects.contains(Aspect::kDelay)) {
+    scenario->delay = AspectDice(seed, Aspect::kDelay)
+                          .OneOf<Span>({Scenario().delay,
+                                        Scenario().delay,
+                                        {microseconds(20), microseconds(200)},
+                                        {microseconds(100), milliseconds(5)},
+                                        {milliseconds(1), milliseconds(10)}});
+  }
+  if (aspects.contains(Aspect::kLimits)) scenario->limits = DrawLimits({seed, Aspect::kLimits});
+  if (aspects.contains(Aspect::kSwaps)) {
+    const auto percent =
+        AspectDice(seed, Aspect::kSwaps).OneOf<uint32_t>({0, 3, 20, 100, 100, 100});
+    for (Run& run : scenario->runs) {
+      if (SwapsByItself(run)) run.swap_percent = run.swap_percent * percent / 100;
+    }
+    for (size_t i = scenario->events.size(); i-- > 0;) {
+      if (SlowDownSwap(percent, scenario->end, &scenario->events[i])) continue;
+      scenario->events.erase(scenario->events.begin() + static_cast<ptrdiff_t>(i));
+      kept->erase(kept->begin() + static_cast<ptrdiff_t>(i));
+    }
+  }
+  const auto power_failures = AspectDice(seed, Aspect::kPower).OneOf<uint64_t>({0, 0, 200, 500});
+  if (aspects.contains(Aspect::kPower) && power_failures > 0 &&
+      scenario->target != Target::kLoglet) {
+    const Kill all{{Process::Role::kAll}, Span{milliseconds(1), milliseconds(50)}, /*power=*/true};
+    scenario->events.push_back({Sometimes{{power_failures}}, all});
+    kept->push_back(kDrawnEvent);
+  }
+}
+
+}  // namespace
 
 Scenario Drawn(Scenario scenario, uint64_t seed, const std::vector<std::string>& kinds,
                std::vector<size_t>* kept) {
@@ -39,6 +126,7 @@ Scenario Drawn(Scenario scenario, uint64_t seed, const std::vector<std::string>&
     kept->push_back(i);
   }
   scenario.events = std::move(events);
+  if (!scenario.vary.empty()) Vary(seed, &scenario, kept);
   return scenario;
 }
 

@@ -9,10 +9,14 @@
 
 namespace vlog::scenario {
 
+// In `kept`: an event that `vary` has added.
+inline constexpr size_t kDrawnEvent = SIZE_MAX;
+
 // Resolves `log any` among `kinds`. With `draw`, it keeps that share of the workloads and repeating
 // events, and the archive and the certificates as often. It never keeps both lifecycle events and
-// faults that destroy data, because together they can destroy the last copy. `kept` receives the
-// numbers that the remaining events had.
+// faults that destroy data, because together they can destroy the last copy. `vary` becomes
+// the settings and events that it draws, in the mode that the scenario had before. `kept` receives
+// the numbers that the remaining events had.
 Scenario Drawn(Scenario scenario, uint64_t seed, const std::vector<std::string>& kinds,
                std::vector<size_t>* kept);
 

@@ -55,6 +55,7 @@ struct Process {
     kAny,       // a member of the cluster, chosen at random each time
     kFollower,  // a replica of the last segment that does not lead, chosen at random
     kZone,      // all nodes of a zone
+    kAll,       // all members of the cluster; only for Kill
   };
   Role role = Role::kNode;
   uint32_t number = 0;  // from 1, of a node or client; else 0, also for `client any`

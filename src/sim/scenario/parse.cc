@@ -142,19 +142,15 @@ std::string Print(const Scenario& scenario, Settings shown) {
   setting("read", absl::StrCat(scenario.readers, scenario.readers == 1 ? " reader" : " readers"),
           scenario.readers == usual.readers);
   std::string far = scenario.zone_delay ? ", " + Text(*scenario.zone_delay) + " between zones" : "";
-  setting("delay", Text(scenario.delay) + far, scenario.delay == usual.delay && far.empty());
+  if (!scenario.vary.contains(Aspect::kDelay))
+    setting("delay", Text(scenario.delay) + far, scenario.delay == usual.delay && far.empty());
   if (!scenario.zones.empty()) setting("zones", Text(scenario.zones), false);
   if (uint64_t speed = scenario.link_bytes_per_second)
     setting("links", BandwidthText(speed), false);
   if (scenario.disks != usual.disks) setting("disks", Text(scenario.disks), false);
   if (scenario.batch_bytes > 0) setting("batches", absl::StrCat(scenario.batch_bytes, " B"), false);
   if (scenario.warmup != usual.warmup) setting("warmup", Text(scenario.warmup), false);
-  for (const Run& run : scenario.runs)
-    setting("run",
-            run.clients == Run().clients ? run.name
-                                         : absl::StrCat(run.name, ", ", run.clients,
-                                                        run.clients == 1 ? " client" : " clients"),
-            false);
+  for (const Run& run : scenario.runs) setting("run", Text(run), false);
   if (scenario.logs != usual.logs) setting("logs", std::to_string(scenario.logs), false);
   if (scenario.cpu != usual.cpu) setting("cpu", Text(scenario.cpu), false);
   if (scenario.certificates != usual.certificates)
@@ -177,6 +173,9 @@ std::string Print(const Scenario& scenario, Settings shown) {
     setting("clients", "in " + absl::StrJoin(scenario.client_zones, " "), false);
   if (!scenario.reader_zones.empty())
     setting("readers", "in " + absl::StrJoin(scenario.reader_zones, " "), false);
+  if (scenario.limits != usual.limits) setting("limits", Text(scenario.limits), false);
+  if (!scenario.vary.empty()) setting("vary", Text(scenario.vary), false);
+  if (scenario.mode != usual.mode) setting("mode", scenario.ModeName(), false);
   text += "\n";
   for (const TimedEvent& event : scenario.events) text += Print(event) + "\n";
   text += Print(TimedEvent{At{scenario.end}, End{}}) + "\n";

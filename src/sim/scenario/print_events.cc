@@ -23,6 +23,8 @@ std::string Text(const Process& who) {
       return "any";
     case Process::Role::kFollower:
       return "follower";
+    case Process::Role::kAll:
+      return "all";
     case Process::Role::kZone:
       return "zone " + who.zone;
     case Process::Role::kClient:

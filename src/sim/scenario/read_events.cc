@@ -48,6 +48,7 @@ Process ReadProcess(LineReader& in, bool killed) {
   using Role = Process::Role;
   if (std::optional<Process> who = AcceptRole(in)) return *who;
   if (in.Accept("any")) return {Role::kAny, 0};
+  if (killed && in.Accept("all")) return {Role::kAll, 0};
   if (killed && in.Accept("operator")) return {Role::kOperator, 0};
   return {Role::kNode, static_cast<uint32_t>(ReadNode(in).value())};
 }

@@ -3,6 +3,7 @@
 namespace vlog::scenario {
 
 bool Scenario::Measures() const {
+  if (mode != Mode::kInferred) return mode == Mode::kMeasuring;
   auto is_figure = [](const Expectation& each) {
     return std::holds_alternative<RateAtLeast>(each) ||
            std::holds_alternative<LatencyBelow>(each) ||

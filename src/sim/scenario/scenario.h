@@ -8,10 +8,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
 
+#include "base/protocol_limits.h"
 #include "base/time.h"
 #include "sim/scenario/event.h"
 
@@ -38,10 +40,21 @@ struct Writers {
 struct Run {
   std::string name;
   uint32_t clients = 3;
+  uint32_t swap_percent = 100;  // `10 % swaps`: of the rate at which its clients swap by themselves
   friend bool operator==(const Run&, const Run&) = default;
 };
 
+inline bool SwapsByItself(const Run& run) { return run.name == "mixed" || run.name == "rivals"; }
+
 enum class Certificates { kNone, kOptional, kRequired };
+
+// `mode checking`; see Scenario::Measures().
+enum class Mode : uint8_t { kInferred, kChecking, kMeasuring };
+
+// `vary disks limits`: what each seed draws; see Drawn().
+enum class Aspect : uint8_t { kDisks, kDelay, kLimits, kSwaps, kPower };
+inline constexpr std::array<const char*, 5> kAspects = {"disks", "delay", "limits", "swaps",
+                                                        "power"};
 
 // `target machine`: what the writers call.
 enum class Target { kLog, kMachine, kLoglet };
@@ -205,10 +218,14 @@ struct Scenario {
   Duration lasting{0};   // `lasting 30s`: a minority stays faulty for so long after the end
   bool poisson = false;  // `arrivals poisson`, in place of `arrivals even`
   Duration resting{0};   // `resting 5min`: after `lasting`, the cluster has so long to come to rest
+  Mode mode = Mode::kInferred;
+  std::set<Aspect> vary = {};
+  ProtocolLimits limits = {};  // `limits timeouts 50 %, window 2`
 
   // Whether it is about performance. Its journal files and batches then have their real sizes, and
   // no checker sends requests of its own.
   bool Measures() const;
+  const char* ModeName() const { return Measures() ? "measuring" : "checking"; }
   // Clients are numbered from 1. "" without zones.
   std::string ZoneOfClient(uint32_t number) const;
   uint32_t CountClients() const {

@@ -11,10 +11,10 @@ namespace vlog::scenario {
 namespace {
 
 constexpr std::string_view kSettings[] = {
-    "nodes",        "log",     "write",   "read",    "delay",    "zones",
-    "links",        "disks",   "batches", "warmup",  "logs",     "cpu",
-    "certificates", "archive", "rehome",  "draw",    "mix",      "target",
-    "connections",  "clients", "readers", "lasting", "arrivals", "resting"};
+    "nodes",   "log",      "write",   "read",   "delay",       "zones",        "links",
+    "disks",   "batches",  "warmup",  "logs",   "cpu",         "certificates", "archive",
+    "rehome",  "draw",     "mix",     "target", "connections", "clients",      "readers",
+    "lasting", "arrivals", "resting", "mode",   "vary",        "limits"};
 
 std::vector<std::string> ReadZoneNames(LineReader& in) {
   in.Expect("in");
@@ -57,7 +57,12 @@ void ScenarioReader::ReadSetting(std::string_view setting, LineReader& in) {
   if (setting == "target") scenario_.target = ReadTarget(in);
   if (setting == "clients") scenario_.client_zones = ReadZoneNames(in);
   if (setting == "readers") scenario_.reader_zones = ReadZoneNames(in);
-  if (setting == "mix") {
+  if (setting == "vary") scenario_.vary = ReadAspects(in);
+  if (setting == "limits") scenario_.limits = ReadLimits(in);
+  if (setting == "mode") {
+    scenario_.mode = in.Accept("checking") ? Mode::kChecking : Mode::kMeasuring;
+    if (scenario_.mode == Mode::kMeasuring) in.Expect("measuring");
+  } else if (setting == "mix") {
     scenario_.read_percent = ReadDecimal(in, {0, 100'000, "a percentage from 0 to 100"});
     in.Expect("%");
     in.Expect("reads");
@@ -120,20 +125,39 @@ Status ScenarioReader::Read(const Line& line) {
   return in.Finish();
 }
 
+Scenario ScenarioReader::Take() {
+  // `vary all` means all that no line sets.
+  const bool all = once_.contains("vary") && scenario_.vary.empty();
+  for (size_t i = 0; all && i < kAspects.size(); ++i) {
+    if (!once_.contains(kAspects[i])) scenario_.vary.insert(static_cast<Aspect>(i));
+  }
+  return std::move(scenario_);
+}
+
 Status ScenarioReader::Check(const Vocabulary& known, size_t* wrong) const {
   *wrong = 0;
   if (!once_.contains("end")) {
     return absl::InvalidArgumentError("a line such as " + Quoted("10s end") + " is missing");
   }
-  for (const char* setting :
-       {"zones", "delay", "warmup", "mix", "target", "clients", "readers", "lasting", "resting"}) {
+  for (const char* setting : {"zones", "delay", "warmup", "mix", "target", "clients", "readers",
+                              "lasting", "resting", "mode"}) {
     if (!once_.contains(setting)) continue;
     *wrong = once_.at(setting);
     Status fits = CheckSetting(scenario_, setting);
     VLOG_RETURN_IF_ERROR(fits);
   }
+  for (const Aspect aspect : scenario_.vary) {
+    const std::string name = kAspects.at(static_cast<size_t>(aspect));
+    if (!once_.contains(name)) continue;
+    *wrong = once_.at("vary");
+    return absl::InvalidArgumentError(absl::StrCat("line ", once_.at(name), " sets ", Quoted(name),
+                                                   ", so it cannot vary; remove one of the two"));
+  }
   for (const Run& run : scenario_.runs) {
     *wrong = once_.at("run " + run.name);
+    if (run.swap_percent != Run().swap_percent && !SwapsByItself(run))
+      return absl::InvalidArgumentError(
+          "only the workloads 'mixed' and 'rivals' have a rate of swaps");
     Status exists = CheckWords(known, run);
     VLOG_RETURN_IF_ERROR(exists);
   }

@@ -25,7 +25,7 @@ class ScenarioReader {
   Status Read(const Line& line);
   // After the last line. `wrong`: the line that the error is about; 0: none.
   Status Check(const Vocabulary& known, size_t* wrong) const;
-  Scenario Take() { return std::move(scenario_); }
+  Scenario Take();
 
  private:
   void ReadSetting(std::string_view setting, LineReader& in);

@@ -121,10 +121,61 @@ Load ReadLoad(LineReader& in) {
 
 Run ReadRun(LineReader& in) {
   Run run{in.ExpectName("a workload")};
-  if (!in.Accept(",")) return run;
-  run.clients = static_cast<uint32_t>(ReadWhole(in, {1, 100, "1 to 100 clients"}));
-  if (!in.Accept("client")) in.Expect("clients");
+  for (bool clients = false, swaps = false; !(clients && swaps) && in.Accept(",");) {
+    const Amount amount = ReadAmount(in);
+    if (!clients && (in.Accept("client") || in.Accept("clients"))) {
+      clients = true;
+      run.clients = static_cast<uint32_t>(One(in, amount, 1, {1, 100, "1 to 100 clients"}));
+    } else if (!swaps && in.Accept("%")) {
+      swaps = true;
+      in.Expect("swaps");
+      run.swap_percent = static_cast<uint32_t>(One(in, amount, 1, {0, 100, "0 to 100 % swaps"}));
+    } else {
+      in.Wrong();
+    }
+  }
   return run;
+}
+
+std::set<Aspect> ReadAspects(LineReader& in) {
+  std::set<Aspect> aspects;
+  if (in.Accept("all")) return aspects;
+  do {
+    const auto accepts = [&in](const char* name) { return in.Accept(name); };
+    const auto* found = std::ranges::find_if(kAspects, accepts);
+    if (found == kAspects.end()) in.Wrong();
+    if (found != kAspects.end()) aspects.insert(static_cast<Aspect>(found - kAspects.begin()));
+  } while (in.Accept(",") || !in.AtEnd());
+  return aspects;
+}
+
+ProtocolLimits ReadLimits(LineReader& in) {
+  ProtocolLimits limits;
+  std::set<std::string_view> read;
+  const auto accept = [&](std::string_view part) {
+    return !read.contains(part) && in.Accept(part) && read.insert(part).second;
+  };
+  const auto percent = [&in](Limits range) {
+    const auto value = static_cast<uint32_t>(ReadWhole(in, range));
+    in.Expect("%");
+    return value;
+  };
+  do {
+    if (accept("timeouts")) {
+      limits.timeout_percent = percent({50, 1000, "a percentage from 50 to 1000"});
+    } else if (accept("resignation")) {
+      limits.resign_percent = percent({100, 1000, "a percentage from 100 to 1000"});
+    } else if (accept("window")) {
+      limits.window = ReadWhole(in, {1, 128, "1 to 128 requests"});
+    } else if (accept("requests")) {
+      limits.request_bytes = ReadSize(in, {1, 1 << 20, "1 B to 1 MiB"}, /*rate=*/false);
+    } else if (accept("cache")) {
+      limits.cache_bytes = ReadSize(in, {1, 8 << 20, "1 B to 8 MiB"}, /*rate=*/false);
+    } else {
+      in.Wrong();
+    }
+  } while (in.Accept(","));
+  return limits;
 }
 
 uint32_t ReadReaders(LineReader& in) {
@@ -189,6 +240,35 @@ std::string Text(const std::vector<Zone>& zones) {
 std::string Text(const Disks& disks) {
   if (disks.bytes_per_second == 0) return Text(disks.latency);
   return BandwidthText(disks.bytes_per_second) + ", " + Text(disks.latency);
+}
+
+std::string Text(const Run& run) {
+  std::string text = run.name;
+  if (run.clients != Run().clients)
+    absl::StrAppend(&text, ", ", run.clients, run.clients == 1 ? " client" : " clients");
+  if (run.swap_percent != Run().swap_percent)
+    absl::StrAppend(&text, ", ", run.swap_percent, " % swaps");
+  return text;
+}
+
+std::string Text(const std::set<Aspect>& aspects) {
+  std::string text;
+  for (const Aspect aspect : aspects)
+    absl::StrAppend(&text, text.empty() ? "" : " ", kAspects.at(static_cast<size_t>(aspect)));
+  return text;
+}
+
+std::string Text(const ProtocolLimits& limits) {
+  std::string text;
+  const auto add = [&text](const char* name, uint64_t value, uint64_t usual, const char* unit) {
+    if (value != usual) absl::StrAppend(&text, text.empty() ? "" : ", ", name, " ", value, unit);
+  };
+  add("timeouts", limits.timeout_percent, 100, " %");
+  add("resignation", limits.resign_percent, 100, " %");
+  add("window", limits.window, 0, "");
+  add("requests", limits.request_bytes, 0, " B");
+  add("cache", limits.cache_bytes, 0, " B");
+  return text;
 }
 
 std::string BandwidthText(uint64_t bytes_per_second) {

@@ -22,12 +22,17 @@ std::vector<Zone> ReadZones(LineReader& in);
 uint64_t ReadBandwidth(LineReader& in);
 uint64_t ReadBatchSize(LineReader& in);
 Disks ReadDisks(LineReader& in);
+std::set<Aspect> ReadAspects(LineReader& in);  // none for `all`
+ProtocolLimits ReadLimits(LineReader& in);
 Expectation ReadExpectation(LineReader& in);
 
 std::string Text(const Writers& writers);
 std::string Text(const Load& load);
 std::string Text(const std::vector<Zone>& zones);
 std::string Text(const Disks& disks);
+std::string Text(const Run& run);
+std::string Text(const std::set<Aspect>& aspects);
+std::string Text(const ProtocolLimits& limits);
 std::string BandwidthText(uint64_t bytes_per_second);
 
 }  // namespace vlog::scenario

@@ -11,7 +11,7 @@ class MixedWorkload final : public Workload {
       : Workload(std::move(context)), rivals_(rivals) {}
 
   Task<Status> Begin(LabClient* driver) override {
-    if (!context().kinds.empty()) StartTask(driver->env(), Compete(driver));
+    if (Swaps()) StartTask(driver->env(), Compete(driver));
     co_return absl::OkStatus();
   }
 
@@ -42,6 +42,12 @@ class MixedWorkload final : public Workload {
   }
 
  private:
+  bool Swaps() const { return !context().kinds.empty() && context().run.swap_percent > 0; }
+  // Stretches the time between two swaps.
+  int Rarer(int usual) const {
+    return usual * 100 / static_cast<int>(std::max(context().run.swap_percent, 1U));
+  }
+
   std::weak_ptr<LogWorkload> NewClient(LabClient* process) {
     const scenario::Scenario& scenario = context().scenario;
     WorkloadOptions options;
@@ -50,10 +56,10 @@ class MixedWorkload final : public Workload {
     options.readers = 1;
     options.max_outstanding = 15;
     options.max_burst = 5;
-    options.pauses_between_swaps = 10;
+    options.pauses_between_swaps = Rarer(10);
     options.pause = std::chrono::milliseconds(20);
     options.kinds = context().kinds;
-    options.swaps = !options.kinds.empty();
+    options.swaps = Swaps();
     // An operator's procedure never ends while the log is swapped all the time.
     if (scenario.Has<scenario::Admin>()) {
       options.swaps = false;
@@ -72,7 +78,7 @@ class MixedWorkload final : public Workload {
   Task<Status> Compete(LabClient* driver) {
     constexpr int kSwapsAtOnce = 3;
     for (;;) {
-      (void)co_await Nap(driver, 1500);
+      (void)co_await Nap(driver, Rarer(1500));
       if (!Happens("competing swaps", 1)) co_return absl::OkStatus();
       for (const auto& [number, client] : clients_) {
         if (auto alive = client.lock()) alive->SwapAtOnce(kSwapsAtOnce);

@@ -50,6 +50,7 @@ void NodeWorld::Format(uint64_t node) {
   request.cluster = kCluster;
   auto formatted = RunTask(world, env, server::FormatDataDirectory(env, std::move(request)));
   VLOG_CHECK(formatted && formatted->ok(), "an empty disk can be formatted");
+  machine.disk = (*formatted)->disk;
   env.Crash();
   tune_disk_(*machine.image);
 }
@@ -80,6 +81,8 @@ server::NodeConfig NodeWorld::ConfigOf(uint64_t node) {
   if (segment_bytes_ > 0) loaded->config.storage.segment_size = segment_bytes_;
   if (replace_after_ > Duration(0)) loaded->config.monitor.replace_after = replace_after_;
   if (zone_of_) loaded->config.node.zone = zone_of_(runs);
+  auto& timeouts = loaded->config.timeouts;
+  timeouts.suspect_min = std::max(limits_.Timeout(timeouts.suspect_min), 2 * timeouts.keep_alive);
   return loaded->config;
 }
 

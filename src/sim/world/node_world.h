@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "admin/node_client.h"
+#include "base/protocol_limits.h"
 #include "env/sim/sim_env.h"
 #include "metastore/paxos/paxos_metastore.h"
 #include "server/kinds.h"
@@ -55,6 +56,8 @@ class NodeWorld {
 
   // Makes an empty disk, with an identity on it. REQUIRES: it is down.
   void Format(uint64_t node);
+  // The ID that the last Format() gave to its disk.
+  DiskId FormattedDisk(uint64_t node) const { return machines_.at(node).disk; }
   // Peers that a node is configured with from its next start on; all nodes unless set.
   void SetPeers(uint64_t node, std::vector<uint64_t> peers) { peers_[node] = std::move(peers); }
   // Size of the journal's files from the next start of a node on; 4 MiB unless set.
@@ -72,6 +75,8 @@ class NodeWorld {
   // When copies of sealed segments are moved, from the next start of a node on; as configured
   // unless set.
   void SetRehomeAfter(Duration after) { rehome_after_ = after; }
+  // Scales timeouts.suspect_min, from the next start of a node on.
+  void SetProtocolLimits(const ProtocolLimits& limits) { limits_ = limits; }
   // What a node speaks from its next start on; as this version unless set.
   void SetProtocols(uint64_t node, Protocols protocols) { protocols_[node] = protocols; }
   // Which loglets stay that belong to no log, from the next start of a node on.
@@ -155,6 +160,7 @@ class NodeWorld {
     Started started;
     Outcome<Status> failed;  // once somebody asked
     Duration wall_error{0};
+    DiskId disk;
   };
   server::NodeConfig ConfigOf(uint64_t node);
 
@@ -173,6 +179,7 @@ class NodeWorld {
   uint64_t segment_bytes_ = 0;  // 0: as configured
   Duration replace_after_{0};   // 0: as configured
   Duration rehome_after_{0};    // the same
+  ProtocolLimits limits_;
   server::SweepBounds sweep_;
   std::map<std::string, std::string> settings_;
   std::string log_;

@@ -5,7 +5,6 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "backup/restore.h"
 #include "backup/salvaged_log.h"
 #include "loglets/tombstones.h"
 #include "metastore/paxos/acceptor_server.h"
@@ -15,36 +14,20 @@
 namespace vlog::testing {
 
 StoredReplicas::StoredReplicas(NodeWorld& world, const std::set<uint64_t>& nodes) {
-  for (uint64_t node : nodes) disks_[node].image = world.image(node).Copy();
-  for (auto& [node, disk] : disks_) {
-    disk.image->SetLatency(Duration(0), Duration(0));
-    disk.env = std::make_unique<env::SimEnv>(world.world, *disk.image, "oracle", &world.fabric);
-    auto opened = RunTask(world.world, *disk.env,
-                          storage::JournalView::Open(*disk.env, server::kJournalDirectory,
-                                                     backup::NodeStreamStates()));
-    if (opened && opened->ok()) disk.journal = std::move(**opened);
-    disk.env->Crash();
-  }
+  for (uint64_t node : nodes)
+    disks_[node] = std::make_unique<DurableJournal>(world.image(node), *kinds_);
 }
 
 std::vector<loglets::Remains> StoredReplicas::PartsOf(const DiskCopy& disk, const std::string& log,
                                                       const client::SegmentView& segment,
                                                       size_t group) {
   std::vector<loglets::Remains> parts;
-  if (disk.journal == nullptr) return parts;
+  if (disk->view() == nullptr) return parts;
   LogletId id{log, segment.index, segment.proposal};
-  for (auto& part : backup::Salvage(disk.journal.get(), id, segment.needs)) {
+  for (auto& part : backup::Salvage(disk->view(), id, segment.needs)) {
     if (part.stripe == group) parts.push_back(std::move(part.remains));
   }
   return parts;
-}
-
-static bool HoldsRecord(const std::vector<loglets::Remains>& parts, Offset at) {
-  return std::ranges::any_of(parts, [at](const loglets::Remains& part) {
-    if (at >= part.tail) return false;
-    const loglets::Remains::Place place = part.find(at, at + 1);
-    return place.from < place.to;
-  });
 }
 
 std::map<NodeId, bool> StoredReplicas::FindComplete(const std::string& log,
@@ -158,7 +141,7 @@ static bool IsOfListedPart(const storage::Stream& stream) {
 
 std::string StoredReplicas::FindUnassigned(const std::vector<client::LogView>& logs) const {
   for (const auto& [node, disk] : disks_) {
-    if (disk.journal == nullptr) continue;
+    if (disk->view() == nullptr) continue;
     std::set<storage::StreamId> assigned;
     auto assign = [&, node = node, &disk = disk](const client::LogView& log,
                                                  const client::SegmentView& segment) {
@@ -173,7 +156,7 @@ std::string StoredReplicas::FindUnassigned(const std::vector<client::LogView>& l
     for (const client::LogView& log : logs) {
       for (const client::SegmentView& segment : log.segments) assign(log, segment);
     }
-    for (const auto& [id, stream] : disk.journal->streams().streams()) {
+    for (const auto& [id, stream] : disk->view()->streams().streams()) {
       bool is_replica = metastore::NewAcceptorStreamState(stream->kind) == nullptr &&
                         dynamic_cast<loglets::TombstoneState*>(stream->state.get()) == nullptr;
       if (!is_replica || assigned.contains(id) || !IsOfListedPart(*stream)) continue;

@@ -11,15 +11,15 @@
 #include <vector>
 
 #include "client/cluster_view.h"
+#include "sim/world/durable_journal.h"
 #include "sim/world/node_world.h"
-#include "storage/journal_view.h"
 
 namespace vlog::testing {
 
-// Thread rule: the world's, outside of a step.
+// Thread rule: the world's.
 class StoredReplicas {
  public:
-  // What would survive a power failure of these nodes now. Steps the world while it reads.
+  // What would survive a power failure of these nodes now.
   StoredReplicas(NodeWorld& world, const std::set<uint64_t>& nodes);
 
   // Names the first untrimmed record below `tail` that fewer than `wanted` disks hold; "" if none.
@@ -38,11 +38,7 @@ class StoredReplicas {
   [[nodiscard]] std::string FindMissedTrim(const client::LogView& log) const;
 
  private:
-  struct DiskCopy {
-    std::unique_ptr<env::SimDiskImage> image;
-    std::unique_ptr<env::SimEnv> env;
-    std::unique_ptr<storage::JournalView> journal;  // null: it cannot be read
-  };
+  using DiskCopy = std::unique_ptr<DurableJournal>;
 
   // Of one of the segment's Needs::groups().
   static std::vector<loglets::Remains> PartsOf(const DiskCopy& disk, const std::string& log,
@@ -56,6 +52,9 @@ class StoredReplicas {
                                                     const client::SegmentView& segment,
                                                     size_t group) const;
 
+  // The disks refer to it, so it keeps its address.
+  std::shared_ptr<server::Hostables> kinds_ =
+      std::make_shared<server::Hostables>(server::HostableKinds());
   std::map<uint64_t, DiskCopy> disks_;
 };
 

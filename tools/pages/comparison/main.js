@@ -95,6 +95,9 @@ function drawComparison() {
     html('p', {}, section, `${file.simulated === false ? 'These figures are from real processes.' : 'These figures are simulated.'} ${
       printable(file.about ?? '')}`);
     if (file.version) html('p', {class: 'soft'}, section, printable(`VirtualLog ${file.version} ran on ${file.machine}.`, 300));
+    if (file.variants.some(({mode}) => mode === 'checking')) {
+      html('p', {class: 'soft'}, section, "The mode 'checking' looks for bugs, which changes the figures. Add the line 'mode measuring' to compare them.");
+    }
     for (const {name, runs} of file.variants) {
       const text = `${eventsText(runs)} ${lowerBoundsText(runs)}`.trim();
       if (text) html('p', {class: 'bad'}, section, `${printable(name)}: ${text}`);

@@ -3,7 +3,7 @@
 /** @typedef {{host: string, sent: number, received: number, written: number}} HostBytes */
 /** @typedef {Record<string, number> & {seed: number, ok: number} & {hosts: HostBytes[]} & Measured} SimRun */
 /**
- * @typedef {{name: string, kind: string, seconds: number, runs: SimRun[], choices?: Record<string, string>, left_out?: string[],
+ * @typedef {{name: string, kind: string, seconds: number, runs: SimRun[], choices?: Record<string, string>, left_out?: string[], mode?: string,
  *   scenario?: string}} Variant
  */
 

@@ -34,6 +34,7 @@ class Sweep {
       measure::Variant own{each.scenario.choices, each.scenario.log.kind,
                            each.setup.time - each.setup.warmup, each.left_out};
       own.left_out.insert(own.left_out.end(), each.not_checked.begin(), each.not_checked.end());
+      own.mode = each.setup.ModeName();
       if (!each.beside.empty()) own.choices.push_back({"system", "vlog"});
       compared_.variants.push_back(own);
       for (const std::string& peer : each.beside) {

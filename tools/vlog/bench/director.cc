@@ -228,6 +228,7 @@ Task<StatusOr<Director::Nodes>> Director::FindTargets(scenario::Event what, uint
   if (!who || who->role == Role::kClient || who->role == Role::kOperator) co_return Nodes();
   if (who->role == Role::kNode) co_return Nodes(1, NodeId(who->number));
   Nodes nodes = faults_->members();
+  if (who->role == Role::kAll) co_return nodes;
   if (who->role == Role::kZone) {
     std::erase_if(nodes, [&](NodeId each) { return means_.zone_of(each) != who->zone; });
     if (nodes.empty()) co_return absl::FailedPreconditionError("the zone has no node");

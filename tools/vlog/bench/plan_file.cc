@@ -68,7 +68,8 @@ void TakePlan(const scenario::Scenario& plan, bool own_nodes, Arguments* argumen
         std::pair(plan.certificates != scenario::Certificates::kNone, "certificates"),
         std::pair(plan.archive_every > Duration(0), "archive"),
         std::pair(!own_nodes && plan.rehome_after > Duration(0), "rehome, on an existing cluster"),
-        std::pair(plan.lasting > Duration(0), "lasting"),
+        std::pair(plan.lasting > Duration(0), "lasting"), std::pair(!plan.vary.empty(), "vary"),
+        std::pair(plan.limits != ProtocolLimits(), "limits"),
         std::pair(plan.draw.thousandths > 0, "draw")}) {
     if (given) arguments->left_out.emplace_back(setting);
   }

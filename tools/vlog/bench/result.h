@@ -61,6 +61,8 @@ struct Setup {
   std::string scenario = {};  // the text of the plan's variant
   uint64_t seed = 1;          // of the schedule of events
   bool own_nodes = true;
+
+  const char* ModeName() const { return checks_history ? "checking" : "measuring"; }
 };
 
 // An append as it went, for a drawing.

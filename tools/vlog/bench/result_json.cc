@@ -48,7 +48,8 @@ class Writer {
     json.Text("format", "vlog-bench/1").Text("title", setup.title).Text("command", setup.command);
     json.Text("version", setup.version)
         .Raw("machine", MachineJson())
-        .Text("scenario", setup.scenario);
+        .Text("scenario", setup.scenario)
+        .Text("mode", setup.ModeName());
     json.Number("buckets_per_octave", measure::kBucketsPerOctave);
     json.Raw("setup", SetupJson()).Raw("verdict", VerdictJson());
     AddOutcome(&json);

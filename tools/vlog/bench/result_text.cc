@@ -265,6 +265,7 @@ std::string LoadLines(const Result& result) {
 
 std::string ExpectationLines(const Result& result) {
   std::string out;
+  if (result.setup.planned) absl::StrAppend(&out, "mode ", result.setup.ModeName(), "\n");
   for (const std::string& line : result.left_out)
     out += "left out (simulator only): " + line + "\n";
   for (const Judgement& each : result.expectations) {

@@ -13,7 +13,7 @@ namespace {
 constexpr char kComparisonShape[] = R"({"files": [{
   "name": "", "simulated?": null, "about?": "", "version?": "", "machine?": "", "variants": [{
   "name": "", "kind": "", "seconds": 0, "choices?": {"*": ""}, "left_out?": [""],
-  "scenario?": "", "runs": [{
+  "scenario?": "", "mode?": "", "runs": [{
     "events_due?": 0, "events_failed?": 0, "events_unstarted?": 0, "events_skipped?": 0,
     "events_late?": 0,
     "cluster_nodes?": 0, "log_replicas?": 0, "log_write_quorum?": 0,

@@ -1,0 +1,58 @@
+// Lets the simulator check the rules of a protocol at the moment at which they could break. A
+// loglet gets it from Env::inspector(), which is null outside of vlog-sim. No call changes the run,
+// unless it fails it.
+//
+// Thread rule: the Env's executor.
+#ifndef VLOG_ENV_INSPECTOR_H_
+#define VLOG_ENV_INSPECTOR_H_
+
+#include <cstddef>
+#include <string>
+
+#include "base/batch.h"
+#include "base/ids.h"
+#include "base/protocol_limits.h"
+#include "env/env.h"
+
+namespace vlog::env {
+
+// A batch that the library acknowledges to a writer.
+struct Acknowledgement {
+  LogletId loglet;
+  std::string kind;
+  std::string params;
+  Offset offset;
+  RecordId record;          // the first one
+  bool after_seal = false;  // the writer has found it in the sealed loglet
+};
+
+class Inspector {
+ public:
+  virtual ~Inspector() = default;
+
+  // Call it after each change of `state`, whose CheckInvariants() uses VLOG_CHECK. If the cost of
+  // that grows with some data, pass its size: large states are checked less often.
+  template <typename State>
+  void Check(const State& state, size_t bytes = 0) {
+    if (IsCheckDue(bytes)) state.CheckInvariants();
+  }
+  // Fails the run if any process has ever given another value for this subject, such as "node 2"
+  // and "node 3" for "the leader of term 5 of " + ToString(loglet).
+  virtual void Agree(const std::string& subject, const std::string& value) = 0;
+  // Those of the scenario.
+  [[nodiscard]] virtual const ProtocolLimits& limits() const = 0;
+
+  virtual void OnAcknowledged(Acknowledgement batch) = 0;
+
+ private:
+  virtual bool IsCheckDue(size_t bytes) = 0;
+};
+
+// The defaults, unless a simulator says otherwise.
+inline ProtocolLimits LimitsOf(Env& env) {
+  return env.inspector() == nullptr ? ProtocolLimits() : env.inspector()->limits();
+}
+
+}  // namespace vlog::env
+
+#endif  // VLOG_ENV_INSPECTOR_H_

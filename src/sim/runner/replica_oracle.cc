@@ -1,0 +1,224 @@
+#include "sim/runner/replica_oracle.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/cluster_view.h"
+#include "metastore/paxos/acceptor_server.h"
+#include "registry/lookup.h"
+#include "sim/runner/faults.h"
+
+namespace vlog::testing {
+namespace {
+
+constexpr uint64_t kLargestCopiedDisk = uint64_t{64} << 20;
+
+// A type without quorums keeps its records on the nodes that it needs.
+std::vector<loglets::NodeLife> ReplicasOf(const loglets::Needs& group) {
+  std::vector<loglets::NodeLife> replicas = group.some_of.empty() ? group.all_of : group.some_of;
+  replicas.insert(replicas.end(), group.beside.begin(), group.beside.end());
+  return replicas;
+}
+
+bool HoldsOrHasTrimmed(const std::vector<loglets::Remains>& streams,
+                       const env::Acknowledgement& record) {
+  const auto has_no_offset = [&record](const loglets::Remains& stream) {
+    return record.offset < stream.trim || std::ranges::count(stream.unplaced, record.record) > 0;
+  };
+  return std::ranges::any_of(streams, has_no_offset) || HoldsRecord(streams, record.offset);
+}
+
+// The seal of an in-sync set needs only its minimum.
+size_t PromisedReplicas(const loglets::Needs& needs, bool sealed) {
+  const loglets::Needs& group = needs.groups()[0];
+  return std::max<size_t>(sealed ? group.promised() : group.acknowledging(),
+                          group.all_of.empty() ? 0 : 1);
+}
+
+}  // namespace
+
+ReplicaOracle::ReplicaOracle(NodeWorld& nodes, const std::set<uint64_t>& members,
+                             const RoleFinder& roles, const Faults& faults, server::Hostables kinds)
+    : nodes_(nodes), members_(members), roles_(roles), faults_(faults), kinds_(std::move(kinds)) {}
+
+server::Node* ReplicaOracle::Running(uint64_t node) const {
+  return nodes_.IsUp(node) ? nodes_.node(node) : nullptr;
+}
+
+bool ReplicaOracle::IsExcused(const loglets::NodeLife& replica) const {
+  const uint64_t node = replica.node.value();
+  return !members_.contains(node) || faults_.damaged_disks().contains(node) ||
+         faults_.RunsOnACopy(node) ||
+         (replica.disk != DiskId() && replica.disk != nodes_.FormattedDisk(node));
+}
+
+std::unique_ptr<DurableJournal> ReplicaOracle::ReadDisk(uint64_t node) const {
+  if (!nodes_.HasDisk(node) || nodes_.image(node).used() > kLargestCopiedDisk) return nullptr;
+  auto disk = std::make_unique<DurableJournal>(nodes_.image(node), kinds_);
+  return disk->view() == nullptr ? nullptr : std::move(disk);
+}
+
+std::optional<virtuallog::Chain> ReplicaOracle::NewestChain(const std::string& log) const {
+  const metastore::AcceptorCore* newest = nullptr;
+  for (const uint64_t node : members_) {
+    if (Running(node) == nullptr) continue;
+    const auto* voter = metastore::FindAcceptor(Running(node)->journal().streams());
+    if (voter != nullptr && (newest == nullptr || voter->version(log) > newest->version(log)))
+      newest = voter;
+  }
+  if (newest == nullptr) return std::nullopt;
+  const auto value = metastore::DecodeRegisterValue(newest->chosen(log).view());
+  StatusOr<virtuallog::Chain> chain = virtuallog::Chain::Decode(value.ok() ? value->user : "");
+  return chain.ok() ? std::optional(*std::move(chain)) : std::nullopt;
+}
+
+// ---- durability ----
+
+ReplicaOracle::Holders ReplicaOracle::FindHolders(const env::Acknowledgement& record,
+                                                  const loglets::Needs& group, size_t wanted,
+                                                  Evidence evidence) const {
+  Holders holders;
+  const auto look = [&](NodeId node, const storage::StreamTable& streams) {
+    const std::vector<loglets::Remains> remains =
+        server::FindRemains(kinds_, streams, record.loglet);
+    holders.visible = holders.visible || !remains.empty();
+    if (HoldsOrHasTrimmed(remains, record)) holders.nodes.insert(node);
+  };
+  std::vector<NodeId> unseen;
+  for (const loglets::NodeLife& replica : ReplicasOf(group)) {
+    if (holders.count() >= wanted) break;
+    server::Node* running = Running(replica.node.value());
+    if (IsExcused(replica)) {
+      ++holders.excused;
+    } else if (running != nullptr && evidence != Evidence::kDisks) {
+      look(replica.node, running->journal().streams());
+    } else {
+      unseen.push_back(replica.node);
+    }
+  }
+  for (const NodeId node : unseen) {
+    if (holders.count() >= wanted) break;
+    const auto disk = evidence == Evidence::kJournals ? nullptr : ReadDisk(node.value());
+    if (disk != nullptr) look(node, disk->view()->streams());
+    if (disk == nullptr) ++holders.excused;
+  }
+  return holders;
+}
+
+std::string ReplicaOracle::FindUndurable(const env::Acknowledgement& record, Evidence evidence) {
+  virtuallog::Segment segment;
+  segment.made.kind = record.kind;
+  segment.made.params = record.params;
+  loglets::Needs needs = roles_.NeedsOf(segment);
+  size_t wanted = PromisedReplicas(needs, record.after_seal);
+  Holders holders = FindHolders(record, needs.groups()[0], wanted, evidence);
+  if (holders.count() >= wanted) return "";
+  if (!holders.visible && !registry::TraitsOf(record.kind, record.params).lists_parts) return "";
+
+  // The segment may have been trimmed, sealed or moved since. Voters that are down may know more.
+  const std::optional<virtuallog::Chain> chain = NewestChain(record.loglet.log);
+  const auto runs = [this](uint64_t node) { return Running(node) != nullptr; };
+  const bool is_open = chain && chain->last().index <= record.loglet.segment;
+  if (!chain ||
+      ((!is_open || evidence == Evidence::kJournals) && !std::ranges::all_of(members_, runs)))
+    return "";
+  if (!is_open) {
+    const virtuallog::Segment* sealed = chain->Find(record.loglet.segment);
+    if (sealed == nullptr || sealed->made.id != record.loglet.proposal) return "";
+    needs = roles_.NeedsOf(*sealed);
+    wanted = std::min(wanted, PromisedReplicas(needs, /*sealed=*/true));
+    holders = FindHolders(record, needs.groups()[0], wanted, evidence);
+    if (holders.count() >= wanted) return "";
+  }
+  return absl::StrCat(
+      "offset ", record.offset.value(), " of ", record.kind, " segment ",
+      record.loglet.segment.value(), " of the log '", record.loglet.log,
+      "' would have survived a power failure on ", holders.count(), " of the ", wanted,
+      " replicas that it needs",
+      holders.nodes.empty()
+          ? ""
+          : " (node " + client::Listed({holders.nodes.begin(), holders.nodes.end()}) + ")");
+}
+
+// ---- after the healing ----
+
+ReplicaOracle::Positions ReplicaOracle::PositionsOf(const std::string& log,
+                                                    const virtuallog::Segment& segment) const {
+  const loglets::Needs needs = roles_.NeedsOf(segment);
+  if (!registry::TraitsOf(segment.made.kind, segment.made.params).catches_up) return {};
+  // Only a leader sends records. An idle log keeps its segment even if that has none any more.
+  const auto has_ended = [this](const loglets::NodeLife& leader) {
+    const server::Node* node = Running(leader.node.value());
+    return node == nullptr || node->identity().incarnation != leader.incarnation ||
+           IsExcused(leader);
+  };
+  if (!needs.owner.empty() || std::ranges::any_of(needs.all_of, has_ended)) return {};
+  Positions positions;
+  for (size_t part = 0; part < needs.groups().size(); ++part) {
+    const LogletId id = loglets::PartOf({log, segment.index, segment.made.id}, part);
+    for (const loglets::NodeLife& replica : ReplicasOf(needs.groups()[part])) {
+      const server::Node* node = Running(replica.node.value());
+      if (node == nullptr || IsExcused(replica)) continue;
+      // A log server without any record keeps no state, and skips ahead with the next append.
+      if (needs.all_of.empty()) positions[part][replica.node] = Offset();
+      for (const server::LogletStatus& row : node->status(log).loglets) {
+        if (row.loglet.id != id || !row.loglet.stored) continue;
+        if (row.loglet.sealed) return {};
+        positions[part][replica.node] = row.loglet.known_tail;
+      }
+    }
+  }
+  return positions;
+}
+
+std::string ReplicaOracle::FindDisagreement(const Disks& disks, const LogletId& id,
+                                            Offset end) const {
+  struct Seen {
+    uint64_t node;
+    BatchHeader header;
+    uint32_t body_crc;
+  };
+  std::map<Offset, Seen> batches;
+  for (const auto& [node, disk] : disks) {
+    for (const loglets::Remains& stream :
+         server::FindRemains(kinds_, disk->view()->streams(), id)) {
+      for (const auto& [first, batch] :
+           disk->Read(stream, stream.rank ? std::min(end, stream.committed) : end)) {
+        const Seen& other =
+            batches.try_emplace(first, Seen{node, batch.header, batch.body_crc}).first->second;
+        if (other.header.writer == batch.header.writer &&
+            other.header.first == batch.header.first && other.body_crc == batch.body_crc)
+          continue;
+        return absl::StrCat("nodes ", other.node, " and ", node,
+                            " have different records at offset ", first.value(), " of the loglet ",
+                            ToString(id));
+      }
+    }
+  }
+  return "";
+}
+
+std::string ReplicaOracle::FindDisagreement(
+    const std::map<std::string, virtuallog::Chain>& chains) const {
+  Disks disks;
+  for (const uint64_t node : members_) {
+    if (IsExcused({NodeId(node), Incarnation(), DiskId()})) continue;
+    if (auto disk = ReadDisk(node)) disks[node] = std::move(disk);
+  }
+  for (const auto& [log, chain] : chains) {
+    for (const virtuallog::Segment& segment : chain.segments()) {
+      const std::optional<Lsn> end = chain.EndOf(segment.index);
+      const size_t parts = roles_.NeedsOf(segment).groups().size();
+      for (size_t part = 0; part < parts; ++part) {
+        std::string found =
+            FindDisagreement(disks, loglets::PartOf({log, segment.index, segment.made.id}, part),
+                             end && part == 0 ? Offset(*end - segment.base) : kMaxOffset);
+        if (!found.empty()) return found;
+      }
+    }
+  }
+  return "";
+}
+
+}  // namespace vlog::testing

@@ -1,0 +1,77 @@
+// Compares the replicas of a log with each other, and with what its loglet types promise. It looks
+// at the nodes from outside, sends nothing and takes no simulated time.
+//
+// A replica is excused if its disk was replaced, removed or damaged by a fault. Records are seen
+// through HostableKind::Salvage(), so those of a type without it are not checked.
+#ifndef VLOG_SIM_RUNNER_REPLICA_ORACLE_H_
+#define VLOG_SIM_RUNNER_REPLICA_ORACLE_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "env/inspector.h"
+#include "sim/runner/leader.h"
+#include "sim/world/durable_journal.h"
+#include "sim/world/node_world.h"
+
+namespace vlog::testing {
+
+class Faults;
+
+// Thread rule: the world's. All that is given outlives it.
+class ReplicaOracle {
+ public:
+  ReplicaOracle(NodeWorld& nodes, const std::set<uint64_t>& members, const RoleFinder& roles,
+                const Faults& faults, server::Hostables kinds);
+
+  enum class Evidence : uint8_t {
+    kJournals,         // of the running nodes; any other node is taken to hold the record
+    kJournalsOrDisks,  // and the disks of the others, if the journals are too few
+    kDisks,
+  };
+  // Says so if fewer replicas than its type promises would keep the record in a power failure now.
+  // "" otherwise, and for a record that is trimmed.
+  std::string FindUndurable(const env::Acknowledgement& record, Evidence evidence);
+
+  // By part and node, how far the replicas of an open segment have got. It leaves out those that
+  // need not catch up, and is empty if the segment is about to end.
+  using Positions = std::map<size_t, std::map<NodeId, Offset>>;
+  Positions PositionsOf(const std::string& log, const virtuallog::Segment& segment) const;
+
+  // Names two replicas that have different committed records at one offset; "" if there are none.
+  // Disks that are too large to copy are left out.
+  std::string FindDisagreement(const std::map<std::string, virtuallog::Chain>& chains) const;
+
+ private:
+  struct Holders {
+    std::set<NodeId> nodes;
+    size_t excused = 0;
+    bool visible = false;  // some journal shows the loglet
+    [[nodiscard]] size_t count() const { return nodes.size() + excused; }
+  };
+  [[nodiscard]] server::Node* Running(uint64_t node) const;
+  [[nodiscard]] bool IsExcused(const loglets::NodeLife& replica) const;
+  // Null if the disk is missing, too large or unreadable.
+  [[nodiscard]] std::unique_ptr<DurableJournal> ReadDisk(uint64_t node) const;
+  Holders FindHolders(const env::Acknowledgement& record, const loglets::Needs& group,
+                      size_t wanted, Evidence evidence) const;
+  // As the running metastore voters have it.
+  [[nodiscard]] std::optional<virtuallog::Chain> NewestChain(const std::string& log) const;
+  using Disks = std::map<uint64_t, std::unique_ptr<DurableJournal>>;
+  std::string FindDisagreement(const Disks& disks, const LogletId& id, Offset end) const;
+
+  NodeWorld& nodes_;
+  const std::set<uint64_t>& members_;
+  const RoleFinder& roles_;
+  const Faults& faults_;
+  const server::Hostables kinds_;
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_SIM_RUNNER_REPLICA_ORACLE_H_

@@ -1,0 +1,74 @@
+#include "sim/runner/run_inspector.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "sim/runner/faults.h"
+
+namespace vlog::testing {
+namespace {
+
+// A state is checked after about one change for each so many of its bytes.
+constexpr size_t kBytesACheck = 2048;
+constexpr uint64_t kAcknowledgementsACheck = 4;
+// A run that measures has much more load, and is not meant to find bugs.
+constexpr uint64_t kRarerWhenMeasuring = 16;
+// After an election or a change of the chain.
+constexpr int kEagerChecks = 8;
+constexpr size_t kOlderRecords = 64;
+// Most checks believe what a running journal calls durable. They read its disk ever more rarely.
+constexpr uint64_t kFirstDiskRead = 32;
+constexpr uint64_t kDiskReadSpacing = 8;
+
+}  // namespace
+
+RunInspector::RunInspector(const scenario::Scenario& scenario, uint64_t seed, const Faults& faults,
+                           ReplicaOracle& oracle, RunReport& report)
+    : limits_(scenario.limits),
+      measures_(scenario.Measures()),
+      faults_(faults),
+      oracle_(oracle),
+      report_(report),
+      dice_(static_cast<uint32_t>(seed)),
+      next_disk_read_(kFirstDiskRead + seed % (kFirstDiskRead * kDiskReadSpacing)) {}
+
+bool RunInspector::IsCheckDue(size_t bytes) {
+  const uint64_t one_in = (1 + bytes / kBytesACheck) * (measures_ ? kRarerWhenMeasuring : 1);
+  return one_in == 1 || dice_() % one_in == 0;
+}
+
+void RunInspector::Agree(const std::string& subject, const std::string& value) {
+  const auto [known, added] = agreed_.try_emplace(subject, value);
+  if (added) eager_ = kEagerChecks;
+  // A damaged disk may have lost a vote without a trace.
+  if (known->second == value || !faults_.damaged_disks().empty()) return;
+  report_.Fail(kAgreementRule,
+               absl::StrCat(subject, " is ", value, ", but it was ", known->second));
+}
+
+void RunInspector::OnAcknowledged(env::Acknowledgement batch) {
+  const uint64_t one_in = kAcknowledgementsACheck * (measures_ ? kRarerWhenMeasuring : 1);
+  if (eager_ == 0 && dice_() % one_in != 0) return;
+  eager_ -= eager_ > 0 ? 1 : 0;
+  due_.push_back(std::move(batch));
+}
+
+void RunInspector::CheckAcknowledged() {
+  using Evidence = ReplicaOracle::Evidence;
+  for (env::Acknowledgement& record : std::exchange(due_, {})) {
+    const bool reads_disks = ++checked_ == next_disk_read_;
+    if (reads_disks) next_disk_read_ *= kDiskReadSpacing;
+    std::string lack =
+        oracle_.FindUndurable(record, reads_disks ? Evidence::kDisks : Evidence::kJournalsOrDisks);
+    if (!lack.empty()) return report_.Fail(kDurabilityRule, "when it was acknowledged, " + lack);
+    if (older_.size() < kOlderRecords) {
+      older_.push_back(std::move(record));
+    } else if (checked_ % kAcknowledgementsACheck == 0) {
+      env::Acknowledgement& older = older_[dice_() % kOlderRecords];
+      lack = oracle_.FindUndurable(std::exchange(older, std::move(record)), Evidence::kJournals);
+      if (!lack.empty()) return report_.Fail(kDurabilityRule, "after it was acknowledged, " + lack);
+    }
+  }
+}
+
+}  // namespace vlog::testing

@@ -1,0 +1,57 @@
+// The inspector of an experiment. It samples the invariants of the cores, compares what the
+// processes must agree on, and has acknowledgements checked against the disks.
+#ifndef VLOG_SIM_RUNNER_RUN_INSPECTOR_H_
+#define VLOG_SIM_RUNNER_RUN_INSPECTOR_H_
+
+#include <cstdint>
+#include <map>
+#include <random>
+#include <string>
+#include <vector>
+
+#include "env/inspector.h"
+#include "sim/runner/replica_oracle.h"
+#include "sim/runner/run_report.h"
+#include "sim/scenario/scenario.h"
+
+namespace vlog::testing {
+
+// Thread rule: the world's. All that is given outlives it.
+class RunInspector final : public env::Inspector {
+ public:
+  static constexpr char kAgreementRule[] = "agreement";
+  static constexpr char kDurabilityRule[] = "durability";
+
+  RunInspector(const scenario::Scenario& scenario, uint64_t seed, const Faults& faults,
+               ReplicaOracle& oracle, RunReport& report);
+
+  void Agree(const std::string& subject, const std::string& value) override;
+  [[nodiscard]] const ProtocolLimits& limits() const override { return limits_; }
+  void OnAcknowledged(env::Acknowledgement batch) override;
+
+  // After each step.
+  void Turn() {
+    if (!due_.empty()) CheckAcknowledged();
+  }
+
+ private:
+  bool IsCheckDue(size_t bytes) override;
+  void CheckAcknowledged();
+
+  const ProtocolLimits limits_;
+  const bool measures_;
+  const Faults& faults_;
+  ReplicaOracle& oracle_;
+  RunReport& report_;
+  std::minstd_rand dice_;  // The run must not depend on the samples.
+  std::map<std::string, std::string> agreed_;
+  int eager_ = 0;  // so many more acknowledgements are all checked
+  uint64_t checked_ = 0;
+  uint64_t next_disk_read_ = 0;              // in `checked_`
+  std::vector<env::Acknowledgement> due_;    // of this step
+  std::vector<env::Acknowledgement> older_;  // a sample, which seals and moves must preserve
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_SIM_RUNNER_RUN_INSPECTOR_H_
