@@ -82,7 +82,11 @@ Experiment::~Experiment() {
 }
 
 RunReport Experiment::Run() {
-  if (Begin()) Play();
+  if (Begin()) {
+    const uint64_t acknowledged = inspector_.acknowledged();
+    Play();
+    workloads_appended_ = !workloads_.empty() && inspector_.acknowledged() > acknowledged;
+  }
   seen_.End();
   counters_.Sample(world().now() - seen_.start());
   if (!seen_.segments().empty()) segments_ = seen_.segments().rbegin()->first.value() + 1;

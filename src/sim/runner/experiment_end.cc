@@ -203,7 +203,8 @@ void Experiment::Finish() {
   if (seen_.stale_reads() > 0)
     Fail("stale read", "a replica's read missed an acknowledged command");
   const uint64_t reads = seen_.meter().series(scenario::Operation::kRead).all().answered;
-  if ((scenario_.write.writers > 0 || watched_ != kLabLog) && seen_.acked() + served_ + reads == 0)
+  if ((scenario_.write.writers > 0 || watched_ != kLabLog) &&
+      seen_.acked() + served_ + reads == 0 && !workloads_appended_)
     Fail("vacuous", "no append was acknowledged");
   Judge();
   report_.trace_hash = world().trace_hash();

@@ -163,7 +163,8 @@ class Experiment {
   std::vector<std::string> logs_;  // that are in use, the watched one first
   std::vector<std::unique_ptr<Workload>> workloads_;
   std::vector<std::unique_ptr<LabClient>> drivers_;
-  uint64_t served_ = 0;  // operations of workloads on other logs
+  uint64_t served_ = 0;              // operations of workloads on other logs
+  bool workloads_appended_ = false;  // before the end, even if none of their operations ended
   WorkloadCounts last_counts_;
   std::unique_ptr<Operators> operators_;
   std::unique_ptr<Clients> clients_;

@@ -47,6 +47,7 @@ void RunInspector::Agree(const std::string& subject, const std::string& value) {
 }
 
 void RunInspector::OnAcknowledged(env::Acknowledgement batch) {
+  ++acknowledged_;
   const uint64_t one_in = kAcknowledgementsACheck * (measures_ ? kRarerWhenMeasuring : 1);
   if (eager_ == 0 && dice_() % one_in != 0) return;
   eager_ -= eager_ > 0 ? 1 : 0;

@@ -29,6 +29,8 @@ class RunInspector final : public env::Inspector {
   [[nodiscard]] const ProtocolLimits& limits() const override { return limits_; }
   void OnAcknowledged(env::Acknowledgement batch) override;
 
+  [[nodiscard]] uint64_t acknowledged() const { return acknowledged_; }  // batches
+
   // After each step.
   void Turn() {
     if (!due_.empty()) CheckAcknowledged();
@@ -46,6 +48,7 @@ class RunInspector final : public env::Inspector {
   std::minstd_rand dice_;  // The run must not depend on the samples.
   std::map<std::string, std::string> agreed_;
   int eager_ = 0;  // so many more acknowledgements are all checked
+  uint64_t acknowledged_ = 0;
   uint64_t checked_ = 0;
   uint64_t next_disk_read_ = 0;              // in `checked_`
   std::vector<env::Acknowledgement> due_;    // of this step

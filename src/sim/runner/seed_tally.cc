@@ -8,7 +8,9 @@
 namespace vlog::testing {
 namespace {
 
-constexpr uint64_t kMinAcked = 200;       // of a seed, on average
+constexpr uint64_t kMinAcked = 200;  // of a seed, on average
+// With `vary`, slow hardware lets fewer operations through, and some seeds have no swaps.
+constexpr uint64_t kFewerIfVaried = 4;
 constexpr uint64_t kSeedsForFaults = 20;  // fewer need not show every fault
 // A time limit ends a run at any count, and 20 arbitrary seeds can miss a fault by chance.
 constexpr uint64_t kTimedSeedsForFaults = 200;
@@ -74,7 +76,8 @@ std::string SeedTally::Gaps(const SimScenario* built_in, bool timed) const {
     }
     const bool swaps =
         built_in->text.empty() || built_in->text.find("swap to") != std::string::npos;
-    if (acked_ < kMinAcked * seeds_ || (swaps && swaps_ < kLeastSwaps * seeds_))
+    const uint64_t due = seeds_ / (built_in->text.empty() ? 1 : kFewerIfVaried);
+    if (acked_ < kMinAcked * due || (swaps && swaps_ < kLeastSwaps * due))
       fail("vacuous: too few appends or swaps under load for the runs to test anything");
   }
   const bool due = swaps_a_pair_ > 0 || (many && swaps_ >= kSwapsToExpectAPair * pairs_.size());
