@@ -86,7 +86,8 @@ ReplicaOracle::Holders ReplicaOracle::FindHolders(const env::Acknowledgement& re
     if (HoldsOrHasTrimmed(remains, record)) holders.nodes.insert(node);
   };
   std::vector<NodeId> unseen;
-  for (const loglets::NodeLife& replica : ReplicasOf(group)) {
+  const std::vector<loglets::NodeLife> replicas = ReplicasOf(group);
+  for (const loglets::NodeLife& replica : replicas) {
     if (holders.count() >= wanted) break;
     server::Node* running = Running(replica.node.value());
     if (IsExcused(replica)) {
@@ -96,6 +97,13 @@ ReplicaOracle::Holders ReplicaOracle::FindHolders(const env::Acknowledgement& re
     } else {
       unseen.push_back(replica.node);
     }
+  }
+  // A move that the chain does not show yet may have put a replica on any node.
+  for (const uint64_t node : members_) {
+    const bool named = std::ranges::count(replicas, NodeId(node), &loglets::NodeLife::node) > 0;
+    if (named || holders.count() >= wanted) continue;
+    if (Running(node) != nullptr) look(NodeId(node), Running(node)->journal().streams());
+    if (Running(node) == nullptr && record.after_seal) unseen.emplace_back(node);
   }
   for (const NodeId node : unseen) {
     if (holders.count() >= wanted) break;
