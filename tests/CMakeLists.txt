@@ -111,7 +111,7 @@ vlog_test(env
           unit/trust_test.cc contract/net_world.cc unit/test_certificates.cc
   DEPS vlog_env_uring vlog_harness)
 vlog_test(tools
-  SOURCES scenario/calibration_test.cc
+  SOURCES scenario/calibration_test.cc scenario/inspector_test.cc
           scenario/lab_test.cc scenario/workloads_test.cc unit/bench_measure_test.cc unit/bench_plan_test.cc
           unit/bench_result_test.cc unit/bench_verifier_test.cc unit/checker_bruteforce_test.cc
           unit/checker_chain_test.cc unit/checker_format_test.cc unit/checker_rules_test.cc
@@ -271,7 +271,7 @@ set_tests_properties(simulation-sample PROPERTIES TIMEOUT 86400 PROCESSORS 4)
 vlog_extra_test(simulation nice -n 19 sh -c ${simulate} 20)
 set_tests_properties(simulation PROPERTIES TIMEOUT 86400 COST 2000 PROCESSORS 1)
 # Other seeds than those of the simulation.
-vlog_extra_test(swaps-of-kinds $<TARGET_FILE:vlog-sim> --scenario cluster-kinds --first 100001
+vlog_extra_test(swaps-of-kinds $<TARGET_FILE:vlog-sim> --scenario cluster --first 100001
                 --seeds 300 --jobs 1 --swaps-a-pair 50)
 
 vlog_script_test(examples integration/examples_test.py

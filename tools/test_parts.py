@@ -22,6 +22,9 @@ class Part:
 NODES = "vlog vlogd"
 SEED_SHARDS = 10
 MUTATION_SHARDS = 12
+MODELS = "test_sequencer test_metastore test_raft test_paxos"
+# Runs the models of the cores, each with its usual number of seeds from $first on.
+RUN_MODELS = f'for model in {MODELS}; do FIRST_SEED=$first SEEDS= build/bin/$model "[model]" || exit 1; done\n'
 
 CORE = Part(
     "core", "all loglet types, swaps, the simulator, state machines and real processes", setup="catch",
@@ -96,10 +99,11 @@ RELEASE = [
            setup="rocksdb" * (targets == "all"), preset="dev", targets=targets,
            after=f"no-unity-{k - 1}" * (k > 1))
       for k, targets in enumerate(_NO_UNITY, 1)),
-    Part("explore", "the simulations from a random seed, for MINUTES (default: 30)", targets="vlog-sim",
+    Part("explore", "the models and the simulations from a random seed, for MINUTES (default: 30)",
+         targets=f"vlog-sim {MODELS}",
          command='first=${FIRST_SEED:-$((1000000 + SRANDOM))}\n'
                  'each=$((1 + (${MINUTES:-30} * 60 - 1) / $(build/bin/vlog-sim --list | wc -l)))\n'
-                 'echo "test: each simulation runs for $each s, from seed $first"\n'
+                 'echo "test: each simulation runs for $each s, from seed $first"\n' + RUN_MODELS +
                  'exec build/bin/vlog-sim --first "$first" --seeds 1000000000 --seconds "$each"'),
     Part("enumeration", "every operation with each quorum and each tolerated fault, on four and five nodes",
          targets="vlog-sim", command="build/bin/vlog-sim --enumerate --nodes 4,5"),
@@ -111,7 +115,7 @@ RELEASE = [
                  "tools/release --no-image --out build/host-wheel\n"
                  "VLOG_WHEEL=$(realpath build/host-wheel/*.whl) python3 tests/integration/hosts_test.py build Python CondaForge"),
     Part("toolchains", "the current clang and libraries of conda-forge (needs micromamba)",
-         command="tools/toolchains"),
+         targets="vlog-sim", command="tools/toolchains"),
     *(Part(name, about, setup="bootstrap git", command="tools/other_systems " + name) for name, about in (
         ("debian13", "the README's commands as an ordinary user, on a new Debian 13"),
         ("old-boost", "the demo on a new Debian 12 that has Boost 1.74, which must stay installed"),
@@ -137,10 +141,11 @@ PARTS = [
     *ASAN_PROTOCOLS,
     Part("tsan", "the blocking layer, Member and the C interface with ThreadSanitizer", preset="tsan",
          targets="thread-cases", programs="c_interface", tests="threads"),
-    Part("fresh-seeds", "the simulations from a random seed, which it prints", targets="vlog-sim",
+    Part("fresh-seeds", "the models and the simulations from a random seed, which it prints",
+         targets=f"vlog-sim {MODELS}",
          command='first=${FIRST_SEED:-$((1000000 + SRANDOM))} count=${SEEDS:-60}\n'
                  'echo "test: seeds $first..$((first + count - 1)); repeat them with'
-                 ' FIRST_SEED=$first SEEDS=$count tools/test fresh-seeds"\n'
+                 ' FIRST_SEED=$first SEEDS=$count tools/test fresh-seeds"\n' + RUN_MODELS +
                  'exec build/bin/vlog-sim --first "$first" --seeds "$count"'),
     Part("damage", "every block and file of one disk is damaged in turn, for each loglet type", targets="test_damage",
          command="printf '%s\\n' sequencer ledger isr striped raft paxos |"

@@ -26,6 +26,14 @@ struct Acknowledgement {
   bool after_seal = false;  // the writer has found it in the sealed loglet
 };
 
+// A replica has begun to lead.
+struct Election {
+  LogletId loglet;
+  std::string kind;
+  std::string params;
+  uint64_t term = 0;  // as loglets::Remains::term
+};
+
 class Inspector {
  public:
   virtual ~Inspector() = default;
@@ -42,6 +50,9 @@ class Inspector {
   // Those of the scenario.
   [[nodiscard]] virtual const ProtocolLimits& limits() const = 0;
 
+  // Fails the run unless a power failure would leave that term on a replica of every write quorum.
+  virtual void OnElected(const Election& election) = 0;
+  // Only the library calls it.
   virtual void OnAcknowledged(Acknowledgement batch) = 0;
 
  private:

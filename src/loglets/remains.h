@@ -38,6 +38,8 @@ struct Remains {
   // The first records of stored batches whose offsets may depend on entries that this replica
   // lacks.
   std::vector<RecordId> unplaced = {};
+  // Of a type with elections: the highest term, or round of a ballot, that it has stored.
+  std::optional<uint64_t> term = {};
 };
 
 // Offsets of the records that some streams of one loglet hold together.

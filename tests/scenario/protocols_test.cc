@@ -71,6 +71,12 @@ struct Overshooter final : Chain {
   }
 };
 
+struct Strict final : Chain {
+  void CheckInvariants(const Group& group) const override {
+    if (group.committed() > Offset(10)) throw std::runtime_error("too far");
+  }
+};
+
 // Shares a parcel among the objects of all members.
 struct Thief final : Chain {
   void OnParcel(Group& group, size_t /*from*/, const Parcel& parcel) override {
@@ -85,7 +91,7 @@ const bool kRegistered =
     Add<Thrower>("thrower").ok() && Add<Hoarder>("hoarder").ok() && Add<Chaos>("chaos").ok() &&
     Add<Forgetful>("forgetful").ok() && Add<Gossip>("gossip").ok() && Add<Star>("star").ok() &&
     Add<Echo>("echo").ok() && Add<Timid>("timid").ok() && Add<Overshooter>("overshooter").ok() &&
-    Add<Thief>("thief").ok() && Add<Relays<2>>("relays").ok();
+    Add<Thief>("thief").ok() && Add<Relays<2>>("relays").ok() && Add<Strict>("strict").ok();
 
 RunReport Play(const std::string& kind, const std::string& rest, uint64_t seed = 1,
                bool faulty = false) {
@@ -199,6 +205,12 @@ TEST_CASE("Protocols: a definite error fails a run, also during a fault") {
            "write 1 writer, 50/s\n1ms kill 3 for 2s\n1s swap to " + kind + "\n3s end\n");
   CHECK(report.rule == "protocol error");
   CHECK_THAT(report.why, Contains(text));
+}
+
+TEST_CASE("Protocols: the simulator checks their invariants") {
+  const RunReport report = Play("strict-most", "1s end\n");
+  CHECK(report.rule == "protocol error");
+  CHECK_THAT(report.why, Contains("too far"));
 }
 
 TEST_CASE("Protocols: the successor does not depend on the member that failed") {

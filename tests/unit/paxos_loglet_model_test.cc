@@ -4,17 +4,21 @@
 
 #include <catch2/catch.hpp>
 
+#include "unit/model_seeds.h"
+
 namespace vlog::loglets::paxos::paxos_loglet_model_test {
 namespace {
 
-TEST_CASE("Paxos loglet: random schedules break no rule") {
+TEST_CASE("Paxos loglet: random schedules break no rule", "[model]") {
   ModelCounts counts;
-  for (uint64_t seed = 1; seed <= 1500; ++seed) {
+  const testing::ModelSeeds seeds(1500);
+  for (uint64_t seed = seeds.first(); seed < seeds.end(); ++seed) {
+    INFO(testing::ModelSeeds::HowToRepeat(seed));
     ModelWorld world(seed, counts);
     std::string violation = world.Run(1200);
-    INFO("seed " << seed);
     REQUIRE(violation == "");
   }
+  if (!seeds.usual()) return;
   // A run in which too little happened proves nothing.
   CHECK(counts.acked > 100'000);
   CHECK(counts.unknown > 20'000);

@@ -11,6 +11,7 @@
 
 #include "metastore/paxos/acceptor_core.h"
 #include "metastore/paxos/operation_core.h"
+#include "unit/model_seeds.h"
 
 namespace vlog::metastore::paxos_register_model_test {
 namespace {
@@ -337,13 +338,17 @@ class Model {
   std::string why_;
 };
 
-TEST_CASE("Register model: agreement, validity and honest answers over 50000 schedules") {
+TEST_CASE("Register model: agreement, validity and honest answers over 50000 schedules",
+          "[model]") {
   Tally tally;
-  for (uint64_t seed = 1; seed <= 50'000; ++seed) {
+  const testing::ModelSeeds seeds(50'000);
+  for (uint64_t seed = seeds.first(); seed < seeds.end(); ++seed) {
+    INFO(testing::ModelSeeds::HowToRepeat(seed));
     Model model(seed, Plant::kNone, tally);
     std::string why = model.Run(120);
-    if (!why.empty()) FAIL("seed " << seed << ": " << why);
+    if (!why.empty()) FAIL(why);
   }
+  if (!seeds.usual()) return;
   // A run in which too little happens proves nothing.
   CHECK(tally.won > 20'000);
   CHECK(tally.lost > 10'000);

@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 #include <cstdio>
 
+#include "unit/model_seeds.h"
 #include "unit/raft_cluster.h"
 
 namespace vlog::loglets::raft::raft_model_test {
@@ -224,21 +225,15 @@ class Model {
   std::map<size_t, Instant> paused_until_;
 };
 
-TEST_CASE("Raft model: many random schedules keep every safety rule of the paper") {
-  uint64_t first = 1;
-  uint64_t seeds = 1500;
-  if (const char* text = std::getenv("RAFT_SEEDS")) seeds = std::strtoull(text, nullptr, 10);
-  if (const char* text = std::getenv("RAFT_SEED")) {
-    first = std::strtoull(text, nullptr, 10);
-    seeds = 1;
-  }
+TEST_CASE("Raft model: many random schedules keep every safety rule of the paper", "[model]") {
+  const testing::ModelSeeds seeds(1500);
   size_t steps = 4000;
   if (const char* text = std::getenv("RAFT_STEPS")) steps = std::strtoull(text, nullptr, 10);
   RaftCluster::Counts sum;
-  for (uint64_t seed = first; seed < first + seeds; ++seed) {
+  for (uint64_t seed = seeds.first(); seed < seeds.end(); ++seed) {
+    INFO(testing::ModelSeeds::HowToRepeat(seed));
     Model model(seed);
     std::string violation = model.Run(steps);
-    INFO("seed " << seed << " (RAFT_SEED runs it alone)");
     REQUIRE(violation == "");
     const RaftCluster::Counts& counts = model.counts();
     sum.commits += counts.commits;
@@ -254,15 +249,16 @@ TEST_CASE("Raft model: many random schedules keep every safety rule of the paper
       "commits %lu elections %lu cuts %lu moves %lu acks %lu tails %lu loads %lu full %lu\n",
       sum.commits, sum.elections, sum.cuts, sum.moves, sum.acks, sum.tails, sum.loads,
       sum.refusals);
+  if (!seeds.usual()) return;
   // A run in which too little happens proves nothing.
-  CHECK(sum.commits > 12 * seeds);
-  CHECK(sum.acks > 10 * seeds);
-  CHECK(sum.tails > seeds);
-  CHECK(sum.elections > 2 * seeds);
-  CHECK((seeds < 100 || sum.cuts > seeds));
-  CHECK((seeds < 100 || sum.moves > seeds / 2));
-  CHECK((seeds < 100 || sum.loads > seeds));
-  CHECK((seeds < 100 || sum.refusals > 0));
+  CHECK(sum.commits > 12 * seeds.count());
+  CHECK(sum.acks > 10 * seeds.count());
+  CHECK(sum.tails > seeds.count());
+  CHECK(sum.elections > 2 * seeds.count());
+  CHECK(sum.cuts > seeds.count());
+  CHECK(sum.moves > seeds.count() / 2);
+  CHECK(sum.loads > seeds.count());
+  CHECK(sum.refusals > 0);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "base/crc32c.h"
+#include "unit/model_seeds.h"
 
 namespace vlog::loglets::sequencer {
 
@@ -685,11 +686,12 @@ std::string ModelWorld::Run() {
 
 namespace {
 
-TEST_CASE("Sequencer model: no schedule loses, doubles or shows what is not committed") {
+TEST_CASE("Sequencer model: no schedule loses, doubles or shows what is not committed", "[model]") {
   ModelCounts counts;
   constexpr uint64_t kSeeds = 20'000;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    CAPTURE(seed);
+  const testing::ModelSeeds seeds(kSeeds);
+  for (uint64_t seed = seeds.first(); seed < seeds.end(); ++seed) {
+    INFO(testing::ModelSeeds::HowToRepeat(seed));
     ModelWorld world(seed, counts);
     std::string violation = world.Run();
     INFO(violation);
@@ -699,14 +701,15 @@ TEST_CASE("Sequencer model: no schedule loses, doubles or shows what is not comm
       "sequencer model: %d schedules, %d steps: acked %d, unknown %d, not stored %d, tails %d, "
       "shown %d, seals %d, hand-overs %d, repairs %d, skips %d, crashes %d, full %d, fixed %d, "
       "drops %d, trims %d\n",
-      static_cast<int>(kSeeds), static_cast<int>(counts.steps), static_cast<int>(counts.acked),
-      static_cast<int>(counts.unknown), static_cast<int>(counts.not_stored),
-      static_cast<int>(counts.tails), static_cast<int>(counts.shown),
-      static_cast<int>(counts.seals), static_cast<int>(counts.hand_overs),
-      static_cast<int>(counts.repairs), static_cast<int>(counts.skips),
-      static_cast<int>(counts.crashes), static_cast<int>(counts.refusals),
-      static_cast<int>(counts.fixed), static_cast<int>(counts.drops),
-      static_cast<int>(counts.trims));
+      static_cast<int>(seeds.count()), static_cast<int>(counts.steps),
+      static_cast<int>(counts.acked), static_cast<int>(counts.unknown),
+      static_cast<int>(counts.not_stored), static_cast<int>(counts.tails),
+      static_cast<int>(counts.shown), static_cast<int>(counts.seals),
+      static_cast<int>(counts.hand_overs), static_cast<int>(counts.repairs),
+      static_cast<int>(counts.skips), static_cast<int>(counts.crashes),
+      static_cast<int>(counts.refusals), static_cast<int>(counts.fixed),
+      static_cast<int>(counts.drops), static_cast<int>(counts.trims));
+  if (!seeds.usual()) return;
   // A vacuous pass is a failure.
   CHECK(counts.acked > kSeeds);
   CHECK(counts.unknown > kSeeds / 20);

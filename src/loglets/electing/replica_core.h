@@ -183,8 +183,13 @@ class ReplicaCore {
   virtual uint64_t progress() const { return applied_end().value(); }
   // Tells a leader whether a member's node reports a full disk.
   virtual void SetFull(NodeId /*node*/, bool /*full*/) {}
-  // Of a leader, for the simulator: "term 5", or its ballot. "" if the type has neither.
-  virtual std::string term() const { return ""; }
+  // For the simulator. Only one replica ever leads with this name, such as "term 5".
+  struct Leadership {
+    uint64_t term = 0;  // as Remains::term
+    std::string name;
+  };
+  // REQUIRES: it leads.
+  virtual std::optional<Leadership> leadership() const { return std::nullopt; }
 };
 
 }  // namespace vlog::loglets::electing

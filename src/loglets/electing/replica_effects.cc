@@ -216,10 +216,12 @@ void HostedReplica::Settle() {
 
 void HostedReplica::ShowTo(env::Inspector& inspector, bool elected) const {
   inspector.Check(*core_, core_->bytes_in_memory());
-  if (!elected || core_->term().empty()) return;
+  const auto leadership = elected ? core_->leadership() : std::nullopt;
+  if (!leadership) return;
+  inspector.OnElected({id_, context_->kind.name, encoded_params_, leadership->term});
   const rpc::Identity& self = context_->peers.identity();
   inspector.Agree(
-      absl::StrCat("the leader of ", core_->term(), " of ", ToString(id_)),
+      absl::StrCat("the leader of ", leadership->name, " of ", ToString(id_)),
       absl::StrCat("node ", self.node.value(), " in incarnation ", self.incarnation.value()));
 }
 

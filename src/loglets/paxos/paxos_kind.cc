@@ -32,6 +32,7 @@ Remains RemainsOfAcceptor(const storage::StreamState& state) {
   remains.committed = acceptor->applied().end();
   remains.tail = applied.end();
   remains.rank = rank;
+  remains.term = acceptor->promised().round;
   for (const auto& [slot, accepted] : acceptor->accepted()) {
     if (accepted.command.kind == paxos::Command::Kind::kBatch)
       remains.unplaced.push_back({accepted.command.header.writer, accepted.command.header.first});

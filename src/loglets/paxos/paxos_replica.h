@@ -52,7 +52,10 @@ class PaxosReplica final : public electing::ReplicaCore {
     return core_.proposer().state() == ProposerCore::State::kPreparing;
   }
   std::string role() const override { return core_.role(); }
-  std::string term() const override { return "ballot " + ToString(core_.proposer().ballot()); }
+  std::optional<Leadership> leadership() const override {
+    return Leadership{core_.proposer().ballot().round,
+                      "ballot " + ToString(core_.proposer().ballot())};
+  }
   std::string impaired() const override { return core_.impaired(); }
   size_t bytes_in_memory() const override { return core_.bytes_in_memory(); }
   Place FindRecords(Offset from, Offset to) const override;

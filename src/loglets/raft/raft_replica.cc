@@ -128,6 +128,7 @@ electing::ReplicaKind RaftReplicaKind(RaftOptions options) {
     remains.committed = raft->log().applied().end();
     remains.tail = raft->log().end();
     remains.rank.emplace(raft->last_term().value(), raft->last().value());
+    remains.term = raft->hard().term.value();
     remains.find = [raft](Offset from, Offset to) {
       std::optional<RaftState::Place> place = raft->FindRecords(from, to);
       return place ? Remains::Place{place->from, place->to} : Remains::Place();

@@ -58,7 +58,9 @@ class RaftReplica final : public ReplicaCore {
   const std::string& proposal() const override { return core_.applied().proposal(); }
   NodeId leader() const override { return core_.leader(); }
   std::string role() const override;
-  std::string term() const override { return "term " + std::to_string(core_.term().value()); }
+  std::optional<Leadership> leadership() const override {
+    return Leadership{core_.term().value(), "term " + std::to_string(core_.term().value())};
+  }
   std::string impaired() const override;
   size_t bytes_in_memory() const override { return core_.bytes_in_memory(); }
   Place FindRecords(Offset from, Offset to) const override;

@@ -42,6 +42,13 @@ ReplicaOracle::ReplicaOracle(NodeWorld& nodes, const std::set<uint64_t>& members
                              const RoleFinder& roles, const Faults& faults, server::Hostables kinds)
     : nodes_(nodes), members_(members), roles_(roles), faults_(faults), kinds_(std::move(kinds)) {}
 
+loglets::Needs ReplicaOracle::NeedsOf(const std::string& kind, const std::string& params) const {
+  virtuallog::Segment segment;
+  segment.made.kind = kind;
+  segment.made.params = params;
+  return roles_.NeedsOf(segment);
+}
+
 server::Node* ReplicaOracle::Running(uint64_t node) const {
   return nodes_.IsUp(node) ? nodes_.node(node) : nullptr;
 }
@@ -114,11 +121,32 @@ ReplicaOracle::Holders ReplicaOracle::FindHolders(const env::Acknowledgement& re
   return holders;
 }
 
-std::string ReplicaOracle::FindUndurable(const env::Acknowledgement& record, Evidence evidence) {
-  virtuallog::Segment segment;
-  segment.made.kind = record.kind;
-  segment.made.params = record.params;
-  loglets::Needs needs = roles_.NeedsOf(segment);
+std::string ReplicaOracle::FindUndurable(const env::Election& election) const {
+  const loglets::Needs needs = NeedsOf(election.kind, election.params);
+  size_t unaware = 0;
+  for (const loglets::NodeLife& replica : needs.some_of) {
+    server::Node* running = Running(replica.node.value());
+    if (running == nullptr || IsExcused(replica)) continue;
+    const std::vector<loglets::Remains> streams =
+        server::FindRemains(kinds_, running->journal().streams(), election.loglet);
+    // A replica without any stream may have been deleted since it voted.
+    unaware += !streams.empty() && std::ranges::all_of(streams,
+                                                       [&](const loglets::Remains& stream) {
+                                                         return stream.term &&
+                                                                *stream.term < election.term;
+                                                       })
+                   ? 1
+                   : 0;
+  }
+  if (unaware == 0 || unaware < needs.acknowledging()) return "";
+  return absl::StrCat(unaware, " replicas, which are a write quorum, had not stored term ",
+                      election.term, " of the ", election.kind, " loglet ",
+                      ToString(election.loglet));
+}
+
+std::string ReplicaOracle::FindUndurable(const env::Acknowledgement& record,
+                                         Evidence evidence) const {
+  loglets::Needs needs = NeedsOf(record.kind, record.params);
   size_t wanted = PromisedReplicas(needs, record.after_seal);
   Holders holders = FindHolders(record, needs.groups()[0], wanted, evidence);
   if (holders.count() >= wanted) return "";

@@ -36,7 +36,9 @@ class ReplicaOracle {
   };
   // Says so if fewer replicas than its type promises would keep the record in a power failure now.
   // "" otherwise, and for a record that is trimmed.
-  std::string FindUndurable(const env::Acknowledgement& record, Evidence evidence);
+  std::string FindUndurable(const env::Acknowledgement& record, Evidence evidence) const;
+  // The same if a write quorum could forget the term. It reads no disk.
+  std::string FindUndurable(const env::Election& election) const;
 
   // By part and node, how far the replicas of an open segment have got. It leaves out those that
   // need not catch up, and is empty if the segment is about to end.
@@ -54,6 +56,7 @@ class ReplicaOracle {
     bool visible = false;  // some journal shows the loglet
     [[nodiscard]] size_t count() const { return nodes.size() + excused; }
   };
+  [[nodiscard]] loglets::Needs NeedsOf(const std::string& kind, const std::string& params) const;
   [[nodiscard]] server::Node* Running(uint64_t node) const;
   [[nodiscard]] bool IsExcused(const loglets::NodeLife& replica) const;
   // Null if the disk is missing, too large or unreadable.

@@ -46,6 +46,11 @@ void RunInspector::Agree(const std::string& subject, const std::string& value) {
                absl::StrCat(subject, " is ", value, ", but it was ", known->second));
 }
 
+void RunInspector::OnElected(const env::Election& election) {
+  const std::string lack = oracle_.FindUndurable(election);
+  if (!lack.empty()) report_.Fail(kDurabilityRule, "when its leader was elected, " + lack);
+}
+
 void RunInspector::OnAcknowledged(env::Acknowledgement batch) {
   ++acknowledged_;
   const uint64_t one_in = kAcknowledgementsACheck * (measures_ ? kRarerWhenMeasuring : 1);

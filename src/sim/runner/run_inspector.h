@@ -27,6 +27,7 @@ class RunInspector final : public env::Inspector {
 
   void Agree(const std::string& subject, const std::string& value) override;
   [[nodiscard]] const ProtocolLimits& limits() const override { return limits_; }
+  void OnElected(const env::Election& election) override;
   void OnAcknowledged(env::Acknowledgement batch) override;
 
   [[nodiscard]] uint64_t acknowledged() const { return acknowledged_; }  // batches

@@ -76,13 +76,18 @@ void Vary(uint64_t seed, Scenario* scenario, std::vector<size_t>* kept) {
     const auto percent =
         AspectDice(seed, Aspect::kSwaps).OneOf<uint32_t>({0, 3, 20, 100, 100, 100});
     for (Run& run : scenario->runs) {
-      if (SwapsByItself(run)) run.swap_percent = run.swap_percent * percent / 100;
+      if (HasRates(run)) run.swap_percent = run.swap_percent * percent / 100;
     }
     for (size_t i = scenario->events.size(); i-- > 0;) {
       if (SlowDownSwap(percent, scenario->end, &scenario->events[i])) continue;
       scenario->events.erase(scenario->events.begin() + static_cast<ptrdiff_t>(i));
       kept->erase(kept->begin() + static_cast<ptrdiff_t>(i));
     }
+  }
+  const auto load = AspectDice(seed, Aspect::kLoad).OneOf<uint32_t>({3, 15, 100, 100});
+  for (Run& run : scenario->runs) {
+    if (aspects.contains(Aspect::kLoad) && HasRates(run))
+      run.load_percent = std::max(run.load_percent * load / 100, 1U);
   }
   const auto power_failures = AspectDice(seed, Aspect::kPower).OneOf<uint64_t>({0, 0, 200, 500});
   if (aspects.contains(Aspect::kPower) && power_failures > 0 &&

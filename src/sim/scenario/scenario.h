@@ -41,10 +41,11 @@ struct Run {
   std::string name;
   uint32_t clients = 3;
   uint32_t swap_percent = 100;  // `10 % swaps`: of the rate at which its clients swap by themselves
+  uint32_t load_percent = 100;  // `10 % load`: of the rate at which they append
   friend bool operator==(const Run&, const Run&) = default;
 };
 
-inline bool SwapsByItself(const Run& run) { return run.name == "mixed" || run.name == "rivals"; }
+inline bool HasRates(const Run& run) { return run.name == "mixed" || run.name == "rivals"; }
 
 enum class Certificates { kNone, kOptional, kRequired };
 
@@ -52,9 +53,9 @@ enum class Certificates { kNone, kOptional, kRequired };
 enum class Mode : uint8_t { kInferred, kChecking, kMeasuring };
 
 // `vary disks limits`: what each seed draws; see Drawn().
-enum class Aspect : uint8_t { kDisks, kDelay, kLimits, kSwaps, kPower };
-inline constexpr std::array<const char*, 5> kAspects = {"disks", "delay", "limits", "swaps",
-                                                        "power"};
+enum class Aspect : uint8_t { kDisks, kDelay, kLimits, kSwaps, kPower, kLoad };
+inline constexpr std::array<const char*, 6> kAspects = {"disks", "delay", "limits",
+                                                        "swaps", "power", "load"};
 
 // `target machine`: what the writers call.
 enum class Target { kLog, kMachine, kLoglet };

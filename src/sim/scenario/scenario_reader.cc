@@ -155,9 +155,9 @@ Status ScenarioReader::Check(const Vocabulary& known, size_t* wrong) const {
   }
   for (const Run& run : scenario_.runs) {
     *wrong = once_.at("run " + run.name);
-    if (run.swap_percent != Run().swap_percent && !SwapsByItself(run))
+    if (run != Run{run.name, run.clients} && !HasRates(run))
       return absl::InvalidArgumentError(
-          "only the workloads 'mixed' and 'rivals' have a rate of swaps");
+          "only the workloads 'mixed' and 'rivals' have a rate of swaps and a load");
     Status exists = CheckWords(known, run);
     VLOG_RETURN_IF_ERROR(exists);
   }

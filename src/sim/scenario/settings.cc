@@ -121,15 +121,20 @@ Load ReadLoad(LineReader& in) {
 
 Run ReadRun(LineReader& in) {
   Run run{in.ExpectName("a workload")};
-  for (bool clients = false, swaps = false; !(clients && swaps) && in.Accept(",");) {
+  std::set<std::string_view> read;
+  const auto accept = [&](std::string_view part) {
+    return !read.contains(part) && in.Accept(part) && read.insert(part).second;
+  };
+  while (in.Accept(",")) {
     const Amount amount = ReadAmount(in);
-    if (!clients && (in.Accept("client") || in.Accept("clients"))) {
-      clients = true;
+    const bool percent = in.Accept("%");
+    if (!percent && !read.contains("client") && (accept("clients") || accept("client"))) {
+      read.insert("client");
       run.clients = static_cast<uint32_t>(One(in, amount, 1, {1, 100, "1 to 100 clients"}));
-    } else if (!swaps && in.Accept("%")) {
-      swaps = true;
-      in.Expect("swaps");
+    } else if (percent && accept("swaps")) {
       run.swap_percent = static_cast<uint32_t>(One(in, amount, 1, {0, 100, "0 to 100 % swaps"}));
+    } else if (percent && accept("load")) {
+      run.load_percent = static_cast<uint32_t>(One(in, amount, 1, {1, 100, "1 to 100 % load"}));
     } else {
       in.Wrong();
     }
@@ -248,6 +253,8 @@ std::string Text(const Run& run) {
     absl::StrAppend(&text, ", ", run.clients, run.clients == 1 ? " client" : " clients");
   if (run.swap_percent != Run().swap_percent)
     absl::StrAppend(&text, ", ", run.swap_percent, " % swaps");
+  if (run.load_percent != Run().load_percent)
+    absl::StrAppend(&text, ", ", run.load_percent, " % load");
   return text;
 }
 

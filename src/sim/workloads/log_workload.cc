@@ -41,8 +41,8 @@ Task<void> LogWorkload::Stop() {
   co_await tasks_.Join();
 }
 
-Task<void> LogWorkload::Pause() {
-  auto longest = static_cast<uint64_t>(options_.pause.count());
+Task<void> LogWorkload::Pause(uint32_t rate_percent) {
+  auto longest = static_cast<uint64_t>(options_.pause.count()) * 100 / rate_percent;
   Duration pause(static_cast<int64_t>(world_.RandomBelow(longest + 1)));
   Status slept = co_await env_.scheduler().Sleep(pause);
   if (!slept.ok()) stopping_ = true;
@@ -87,7 +87,7 @@ void LogWorkload::Record(uint64_t id, const StatusOr<Lsn>& result) {
 // Takes the log over, or appends at a position that is the tail, stale or ahead of it.
 Task<void> LogWorkload::Compete(int number) {
   for (uint64_t round = 0; !stopping_; ++round) {
-    co_await Pause();
+    co_await Pause(options_.load_percent);
     std::string handle = life_ + ".x" + std::to_string(number) + "." + std::to_string(round);
     if (world_.Chance(0.25)) {
       uint64_t id = history_.InvokeAppend(name_, handle, SeqNo(), handle);
@@ -137,7 +137,7 @@ Task<void> LogWorkload::Write(int number) {
   while (!stopping_) {
     uint64_t burst = 1 + world_.RandomBelow(options_.max_burst);
     for (uint64_t i = 0; i < burst; ++i) AppendOne(*appender, handle);
-    co_await Pause();
+    co_await Pause(options_.load_percent);
     while (open_appends_ > options_.max_outstanding && !stopping_) {
       Status waited = co_await progress_.Wait();
       if (!waited.ok()) stopping_ = true;
@@ -165,7 +165,7 @@ Task<void> LogWorkload::Read(int number) {
         co_await Pause();
       }
     }
-    co_await Pause();
+    co_await Pause(options_.load_percent);
   }
 }
 
@@ -191,7 +191,7 @@ Task<void> LogWorkload::CheckTails() {
 
 Task<void> LogWorkload::Trims() {
   while (!stopping_) {
-    for (int i = 0; i < 6; ++i) co_await Pause();
+    for (int i = 0; i < 6; ++i) co_await Pause(options_.load_percent);
     // Mostly a bit behind the tail, sometimes past it.
     Lsn to(world_.RandomBelow(highest_.value() + 1));
     if (world_.Chance(0.05)) to = highest_ + 10;

@@ -38,6 +38,7 @@ struct WorkloadOptions {
   bool any_quorum = true;  // and for a write quorum of all: some kinds are stuck with one lost disk
   // Called for each append, and its result at the end; see Served.
   std::function<std::function<void(std::optional<Lsn> at)>()> begin = {};
+  uint32_t load_percent = 100;  // Below that, writers, readers and trims pause for longer.
 };
 
 struct WorkloadCounts {
@@ -80,7 +81,7 @@ class LogWorkload {
   Task<void> SwapOnce();
   void CountSwap(const std::string& reason);
   loglets::Placement Wish();
-  Task<void> Pause();
+  Task<void> Pause(uint32_t rate_percent = 100);
   Task<Status> ReadAll(std::string handle, Lsn tail);
   void AppendOne(virtuallog::Appender& appender, const std::string& handle,
                  std::optional<Lsn> at = std::nullopt);

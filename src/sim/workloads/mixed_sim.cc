@@ -58,6 +58,7 @@ class MixedWorkload final : public Workload {
     options.max_burst = 5;
     options.pauses_between_swaps = Rarer(10);
     options.pause = std::chrono::milliseconds(20);
+    options.load_percent = context().run.load_percent;
     options.kinds = context().kinds;
     options.swaps = Swaps();
     // An operator's procedure never ends while the log is swapped all the time.

@@ -1,0 +1,216 @@
+// What a seed draws, the mode of a run, and the checks that the simulator makes across nodes.
+#include "env/inspector.h"
+
+#include <catch2/catch.hpp>
+#include <set>
+
+#include "loglets/raft/raft_kind.h"
+#include "sim/runner/availability.h"
+#include "sim/runner/experiment.h"
+#include "sim/runner/sim.h"
+#include "sim/scenario/draw.h"
+#include "sim/scenario/parse.h"
+#include "sim/scenario/settings.h"
+#include "sim/scenario/values.h"
+
+namespace vlog::testing::inspector_test {
+namespace {
+
+using Catch::Contains;
+using loglets::electing::ReplicaKind;
+using scenario::Scenario;
+
+Scenario Parsed(const std::string& text) {
+  const StatusOr<Scenario> parsed = scenario::ParseScenario(text, "a.vlog");
+  REQUIRE(Message(parsed.status()).empty());
+  return *parsed;
+}
+
+Scenario DrawnBy(const Scenario& scenario, uint64_t seed) {
+  std::vector<size_t> kept;
+  Scenario drawn = Drawn(scenario, seed, {"raft"}, &kept);
+  CHECK(kept.size() == drawn.events.size());
+  return drawn;
+}
+
+// Runs a Raft log whose nodes get their type from `make`.
+RunReport RunWithRaft(const std::string& text, const std::function<ReplicaKind()>& make) {
+  RunOptions options;
+  options.kinds.hosted = [&make] {
+    auto kinds = server::HostableKinds();
+    for (auto& kind : kinds) {
+      if (kind->name() == "raft") kind = loglets::NewElectingHostable(make());
+    }
+    return kinds;
+  };
+  return RunExperiment(Parsed("log raft, led by 1\n" + text), 1, options);
+}
+
+// The disks of its nodes seem to hold what `change` makes of them.
+RunReport RunWithDisks(const std::function<void(loglets::Remains*)>& change) {
+  return RunWithRaft("1s end", [&change] {
+    ReplicaKind kind = loglets::raft::RaftReplicaKind();
+    kind.salvage = [salvage = kind.salvage, &change](const storage::StreamState& state) {
+      loglets::Remains remains = salvage(state);
+      change(&remains);
+      return remains;
+    };
+    return kind;
+  });
+}
+
+TEST_CASE("Vary: seeds differ in each aspect, and keep the mode of their file") {
+  const Scenario file = Parsed("vary all\nrun mixed\nsometimes swap to raft, 2/s\n5s end");
+  std::map<std::string, std::set<std::string>> seen;
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
+    const Scenario drawn = DrawnBy(file, seed);
+    CHECK_FALSE(drawn.Measures());
+    CHECK((Parsed(Print(drawn)) == drawn));
+    CHECK((DrawnBy(drawn, seed + 1) == drawn));
+    CHECK(drawn.Has<scenario::Swap>() == (drawn.runs[0].swap_percent > 0));
+    seen["disks"].insert(scenario::Text(drawn.disks));
+    seen["delay"].insert(scenario::Text(drawn.delay));
+    seen["limits"].insert(scenario::Text(drawn.limits));
+    seen["swaps"].insert(std::to_string(drawn.runs[0].swap_percent));
+    seen["load"].insert(std::to_string(drawn.runs[0].load_percent));
+    seen["power"].insert(drawn.Has<scenario::Kill>() ? "yes" : "no");
+  }
+  for (const char* aspect : scenario::kAspects) CHECK(seen[aspect].size() > 1);
+  CHECK(seen["swaps"].contains("0"));
+  CHECK(DrawnBy(Parsed("vary all\nwarmup 1s\n5s end"), 1).Measures());
+}
+
+TEST_CASE("Vary: only what the line names is drawn, and never what the file sets") {
+  const Scenario plain = Parsed("run mixed\nsometimes swap to raft, 2/s\n5s end");
+  const Scenario fixed = Parsed("vary all\ndelay 0.1..1ms\nlimits window 3\n5s end");
+  CHECK((Parsed(Print(fixed)) == fixed));
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    CHECK((DrawnBy(plain, seed) == plain));
+    CHECK((DrawnBy(fixed, seed).delay == fixed.delay));
+    CHECK(DrawnBy(fixed, seed).limits.window == 3);
+    CHECK(DrawnBy(Parsed("vary disks, delay\n5s end"), seed).events.empty());
+  }
+}
+
+TEST_CASE("Vary: a wrong line is refused with its reason") {
+  const auto [lines, reason] = GENERATE(table<std::string, std::string>(
+      {{"vary disks\ndisks 1ms", "a.vlog:1: line 2 sets \"disks\", so it cannot vary"},
+       {"vary disk", "did you mean disks"},
+       {"vary", "Allowed: all, disks, delay, limits, swaps, power, load"},
+       {"limits timeouts 10 %", "50 to 1000"},
+       {"limits window 1, window 2", "found \"window\""},
+       {"run kv, 0 % swaps", "only the workloads 'mixed' and 'rivals'"},
+       {"mode fast", "checking, measuring"},
+       {"mode checking\nbatches 1 KiB", "need the mode 'measuring'"}}));
+  CHECK_THAT(Message(scenario::ParseScenario(lines + "\n1s end", "a.vlog").status()),
+             Contains(reason));
+}
+
+TEST_CASE("Mode: the setting overrides what the other lines imply") {
+  const auto acked = [](const std::string& lines) {
+    return RunExperiment(Parsed("write 1 writer, 1 KiB, 256 outstanding\n200ms end\n" + lines), 1,
+                         {})
+        .acked;
+  };
+  const uint64_t checking = acked("");
+  CHECK(acked("mode measuring") > 2 * checking);
+  CHECK(acked("mode checking\nwarmup 1ms") == Approx(checking).epsilon(0.1));
+}
+
+TEST_CASE("Limits: they reach each protocol, and stall limits follow them") {
+  const std::string log =
+      "log " + GENERATE(as<std::string>(), "sequencer", "raft", "paxos", "ledger");
+  const auto run = [&log](const std::string& lines) {
+    const RunReport report = RunExperiment(Parsed(log + "\ndelay 1ms\n" + lines), 1, {});
+    REQUIRE(report.why.empty());
+    return report;
+  };
+  const std::string busy = "write 1 writer, 1000 B, 4 outstanding\nbatches 1 B\n500ms end\n";
+  CHECK(run(busy + "limits window 1, requests 1 B").acked < run(busy).acked * 2 / 3);
+  const std::string crash = "500ms crash leader\n4s end\n";
+  CHECK(run(crash + "limits timeouts 400 %").longest_pause > 2 * run(crash).longest_pause);
+  CHECK(Availability(Parsed("limits timeouts 400 %\n1s end")).stall_limit() >=
+        std::chrono::seconds(20));
+}
+
+TEST_CASE("Inspector: a power failure of all nodes loses nothing") {
+  const RunReport report =
+      RunExperiment(Parsed("log any\n500ms crash all for 20ms\n2s end"), 1, {});
+  CHECK(report.why.empty());
+  CHECK(report.faults.at("power loss").fired == 3);
+}
+
+TEST_CASE("Inspector: a record or a term that too few disks hold fails a run without any fault") {
+  CHECK(RunWithDisks([](loglets::Remains*) {}).why.empty());
+  RunReport report =
+      RunWithDisks([](auto* disk) { disk->tail = std::min(disk->tail, Offset(100)); });
+  CHECK(report.rule == "durability");
+  CHECK_THAT(report.why, Contains("on 0 of the 2 replicas that it needs"));
+  report = RunWithDisks([](auto* disk) { disk->term = 0; });
+  CHECK(report.rule == "durability");
+  CHECK_THAT(report.why, Contains("had not stored term 1"));
+}
+
+TEST_CASE("Inspector: replicas with different records fail a run that no client has faulted") {
+  uint64_t disks = 0;
+  const RunReport report = RunWithDisks([&disks](loglets::Remains* disk) {
+    disk->to_batch = [to_batch = disk->to_batch, number = ++disks](const storage::Entry& entry) {
+      std::optional<loglets::StoredBatch> stored = to_batch(entry);
+      if (stored) stored->batch.header.writer = WriterId(number);
+      return stored;
+    };
+  });
+  CHECK(report.rule == "agreement");
+  CHECK_THAT(report.why, Contains("nodes 1 and 2 have different records at offset 0"));
+}
+
+TEST_CASE("Inspector: a follower that never catches up fails a run") {
+  const RunReport report = RunWithRaft("200ms disk 3 full for 3s\n4s end", [] {
+    loglets::raft::RaftOptions options;
+    options.flow.retry = options.flow.full_retry = std::chrono::hours(1);
+    return loglets::raft::RaftReplicaKind(options);
+  });
+  CHECK(report.rule == "catch-up");
+  CHECK_THAT(report.why, Contains("node 3 stays at offset"));
+}
+
+// A registered type whose nodes all claim to lead.
+struct Usurper final : loglets::HostableKind {
+  std::string name() const override { return inner->name(); }
+  std::unique_ptr<storage::StreamState> NewStreamState(const std::string& kind) const override {
+    return inner->NewStreamState(kind);
+  }
+  std::unique_ptr<loglets::KindHost> Host(loglets::HostContext context) override {
+    context.env.inspector()->Agree("the leader", context.env.ProcessName());
+    return inner->Host(context);
+  }
+  std::unique_ptr<loglets::HostableKind> inner;
+};
+
+TEST_CASE("Inspector: two values for one subject fail a run") {
+  RunOptions options;
+  options.kinds.hosted = [] {
+    auto kinds = server::HostableKinds();
+    auto usurper = std::make_unique<Usurper>();
+    usurper->inner = std::move(kinds.back());
+    kinds.back() = std::move(usurper);
+    return kinds;
+  };
+  const RunReport report = RunExperiment(Parsed("1s end"), 1, options);
+  CHECK(report.rule == "agreement");
+  CHECK_THAT(report.why, Catch::Matches("the leader is n., but it was n."));
+}
+
+TEST_CASE("Built-in simulations: all of a cluster vary, and merged ones keep their names") {
+  for (const SimScenario& each : SimScenarios()) {
+    if (each.text.empty()) continue;
+    CHECK_FALSE(Parsed(each.text).vary.empty());
+    CHECK_FALSE(Parsed(each.text).Measures());
+  }
+  for (const char* name : {"quorum-lossy", "cluster-lossy", "cluster-kinds", "cluster-kinds-disks",
+                           "cluster-certificates"})
+    CHECK(FindSimScenario(name) != nullptr);
+}
+
+}  // namespace
+}  // namespace vlog::testing::inspector_test
