@@ -9,12 +9,11 @@
 namespace vlog::async {
 namespace {
 
-Task<void> EndInLaterStep(Task<void> task, const StepCounter* counter) {
+Task<void> PostUnlessWaited(Task<void> task, const StepCounter* counter) {
   const uint64_t first_step = counter->steps();
   co_await std::move(task);
   if (counter->steps() != first_step) co_return;
-  const boost::asio::any_io_executor executor = co_await boost::asio::this_coro::executor;
-  co_await boost::asio::post(executor, boost::asio::use_awaitable);
+  co_await boost::asio::post(boost::asio::use_awaitable);
 }
 
 // Before Boost 1.89, co_spawn posts once more after a task that has never waited. A simulated task
@@ -22,7 +21,7 @@ Task<void> EndInLaterStep(Task<void> task, const StepCounter* counter) {
 Task<void> WithFixedSteps(const boost::asio::any_io_executor& executor, Task<void> task) {
   auto& context = boost::asio::query(executor, boost::asio::execution::context);
   if (!boost::asio::has_service<StepCounter>(context)) return task;
-  return EndInLaterStep(std::move(task), &boost::asio::use_service<StepCounter>(context));
+  return PostUnlessWaited(std::move(task), &boost::asio::use_service<StepCounter>(context));
 }
 
 }  // namespace

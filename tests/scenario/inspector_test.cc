@@ -96,7 +96,7 @@ TEST_CASE("Vary: a wrong line is refused with its reason") {
   const auto [lines, reason] = GENERATE(table<std::string, std::string>(
       {{"vary disks\ndisks 1ms", "a.vlog:1: line 2 sets \"disks\", so it cannot vary"},
        {"vary disk", "did you mean disks"},
-       {"vary", "Allowed: all, disks, delay, limits, swaps, power, load"},
+       {"vary", "allowed: all, disks, delay, limits, swaps, power, load"},
        {"limits timeouts 10 %", "50 to 1000"},
        {"limits window 1, window 2", "found \"window\""},
        {"run kv, 0 % swaps", "only the workloads 'mixed' and 'rivals'"},

@@ -664,7 +664,9 @@ TEST_CASE("Late requests: an ended setting is not repeated, and a later success 
   holder.Reconnect();
   if (cancelled) setting.later(w);
   holder.Deliver();
-  CHECK((StateOf(w) == before) == cancelled);
+  const std::string after = StateOf(w);
+  CAPTURE(before, after);
+  CHECK((after == before) == cancelled);
 }
 
 TEST_CASE("Late requests: a call that has ended before its attempt changes nothing") {

@@ -125,11 +125,12 @@ TEST_CASE("Scenario file: a choice that cannot be made is told") {
   CHECK(Error("each n 1 1") ==
         "a.vlog:1: found \"1\" after \"each n 1\"; allowed: each value once");
   CHECK(Error("each n") == "a.vlog:1: found nothing after \"each n\"; allowed: a value");
-  CHECK(Error("log x\n1s end\neach n 1 x\n0s kill $n") ==
-        "a.vlog:4: found \"x\" after \"0s kill\"; allowed: leader, follower, zone, client, any, "
-        "operator, the "
-        "number of a "
-        "node, from 1; the line expands to \"0s kill x\"");
+  CHECK(
+      Error("log x\n1s end\neach n 1 x\n0s kill $n") ==
+      "a.vlog:4: found \"x\" after \"0s kill\"; allowed: leader, follower, zone, client, any, all, "
+      "operator, the "
+      "number of a "
+      "node, from 1; the line expands to \"0s kill x\"");
   CHECK(Message(ParseScenario(kPartition, "a.vlog").status()) ==
         "a.vlog: the file defines 3 scenarios: choose one, such as kind=sequencer");
   std::string many = "log x\n1s end\n0s kill $a$b$c\n";
@@ -152,7 +153,8 @@ TEST_CASE("Scenario file: an error names its line and what is allowed") {
       {"log raft\n\nnods 3",
        ":3: found \"nods\"; did you mean nodes? Allowed: nodes, log, write, read, delay, zones, "
        "links, disks, batches, warmup, logs, cpu, certificates, archive, rehome, draw, mix, "
-       "target, connections, clients, readers, lasting, arrivals, resting, run, "
+       "target, connections, clients, readers, lasting, arrivals, resting, mode, vary, limits, "
+       "run, "
        "expect, each, every, when, sometimes, a time such as 1.5s"},
       {"nodes 0", ":1: found \"0\" after \"nodes\"; allowed: 1 to 100 nodes"},
       {"nodes three", ":1: found \"three\" after \"nodes\"; allowed: 1 to 100 nodes"},

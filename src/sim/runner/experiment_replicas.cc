@@ -17,16 +17,18 @@ constexpr Duration kRarestLook = std::chrono::seconds(1);
 
 using Positions = ReplicaOracle::Positions;
 
-// Names a replica that has not reached the highest position that its part had at `first`.
+// Names a replica that has not reached what was committed at `first`.
 std::string FindLagging(const Positions& first, const Positions& now) {
   for (const auto& [part, nodes] : now) {
     if (!first.contains(part)) continue;
     Offset wanted;
-    for (const auto& [node, position] : first.at(part)) wanted = std::max(wanted, position);
+    for (const auto& [node, position] : first.at(part))
+      wanted = std::max(wanted, position.committed);
     for (const auto& [node, position] : nodes) {
-      if (position >= wanted) continue;
-      return absl::StrCat("node ", node.value(), " stays at offset ", position.value(), " of ",
-                          wanted.value(), part == 0 ? "" : absl::StrCat(" in stripe ", part));
+      if (position.reached >= wanted) continue;
+      return absl::StrCat("node ", node.value(), " stays at offset ", position.reached.value(),
+                          " of ", wanted.value(),
+                          part == 0 ? "" : absl::StrCat(" in stripe ", part));
     }
   }
   return "";

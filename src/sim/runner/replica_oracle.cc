@@ -197,11 +197,12 @@ ReplicaOracle::Positions ReplicaOracle::PositionsOf(const std::string& log,
       const server::Node* node = Running(replica.node.value());
       if (node == nullptr || IsExcused(replica)) continue;
       // A log server without any record keeps no state, and skips ahead with the next append.
-      if (needs.all_of.empty()) positions[part][replica.node] = Offset();
+      if (needs.all_of.empty()) positions[part][replica.node] = {};
       for (const server::LogletStatus& row : node->status(log).loglets) {
         if (row.loglet.id != id || !row.loglet.stored) continue;
         if (row.loglet.sealed) return {};
-        positions[part][replica.node] = row.loglet.known_tail;
+        positions[part][replica.node] = {row.loglet.known_tail,
+                                         std::max(row.loglet.known_tail, row.loglet.tail)};
       }
     }
   }

@@ -42,7 +42,11 @@ class ReplicaOracle {
 
   // By part and node, how far the replicas of an open segment have got. It leaves out those that
   // need not catch up, and is empty if the segment is about to end.
-  using Positions = std::map<size_t, std::map<NodeId, Offset>>;
+  struct Position {
+    Offset committed;  // as far as it knows
+    Offset reached;    // that, or the end of what it has stored
+  };
+  using Positions = std::map<size_t, std::map<NodeId, Position>>;
   Positions PositionsOf(const std::string& log, const virtuallog::Segment& segment) const;
 
   // Names two replicas that have different committed records at one offset; "" if there are none.
