@@ -1,6 +1,5 @@
 """Runs the built-in simulations against a mutated simulator, within a budget of CPU time."""
 
-import hashlib
 import math
 import os
 import re
@@ -8,10 +7,9 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-# The protocols, the metastore and seals.
-SAMPLED_FILES = re.compile(r"src/(loglets/(?!local/|engine/|memory/)|metastore/paxos/|virtuallog/reconfigurer)")
 TYPES_BY_FOLDER = {"electing": ("raft", "paxos"), "sequencer": ("sequencer", "isr", "ledger"),
                    **{name: (name,) for name in ("raft", "paxos", "isr", "ledger", "striped")}}
+SEED_SECONDS = 10  # so that a mutant that spins leaves time for other simulations
 UNMUTATED_SECONDS = 600
 
 
@@ -20,11 +18,6 @@ class Detection:
     arguments: list[str]  # of the run that failed
     check: str
     seconds: float  # of CPU time, with all earlier runs
-
-
-def sample_rank(name: str) -> str:
-    """Orders mutations at random, but so that adding one changes a sample by one member at most."""
-    return hashlib.sha256(name.encode()).hexdigest()
 
 
 def run_seed(simulator: Path, arguments: list[str], seconds: float) -> tuple[str, float]:
@@ -55,7 +48,7 @@ def hunt(mutant: Path, unmutated: Path, file: str, budget: float, first: int = 1
         arguments = ["--scenario", name, "--seed", str(seeds[name])]
         if types:
             arguments += ["--loglet", types[seeds[name] % len(types)]]
-        output, seconds = run_seed(mutant, arguments, left)
+        output, seconds = run_seed(mutant, arguments, min(left, SEED_SECONDS))
         spent[name] += seconds
         seeds[name] += 1
         check = failed_check(output)

@@ -4,7 +4,7 @@ namespace vlog::async {
 
 bool WorkQueue::HasRoom() {
   while (!running_.empty() && !Holds(running_.begin()->first)) running_.erase(running_.begin());
-  return running_.size() < kWidth;
+  return running_.size() < width_;
 }
 
 bool WorkQueue::Holds(Ticket ticket) const {

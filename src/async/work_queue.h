@@ -21,7 +21,8 @@ class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
   static constexpr Duration kLease = std::chrono::seconds(2);
   using Ticket = uint64_t;  // never 0
 
-  explicit WorkQueue(Scheduler& scheduler) : scheduler_(scheduler) {}
+  explicit WorkQueue(Scheduler& scheduler, size_t width = kWidth)
+      : scheduler_(scheduler), width_(width) {}
 
   // 0 if the job would have to wait.
   Ticket TryEnter();
@@ -51,6 +52,7 @@ class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
   void Pump();
 
   Scheduler& scheduler_;
+  const size_t width_;
   std::map<Place, Job> waiting_;
   std::set<std::pair<std::string, Place>> by_key_;
   std::map<Ticket, Instant> running_;  // until when

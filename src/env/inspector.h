@@ -45,7 +45,8 @@ class Inspector {
     if (IsCheckDue(bytes)) state.CheckInvariants();
   }
   // Fails the run if any process has ever given another value for this subject, such as "node 2"
-  // and "node 3" for "the leader of term 5 of " + ToString(loglet).
+  // and "node 3" for "the leader of term 5 of " + ToString(loglet). It does nothing once a fault
+  // has corrupted a disk, which may then have lost a vote.
   virtual void Agree(const std::string& subject, const std::string& value) = 0;
   // Those of the scenario.
   [[nodiscard]] virtual const ProtocolLimits& limits() const = 0;

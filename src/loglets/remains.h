@@ -35,9 +35,9 @@ struct Remains {
   std::function<std::optional<StoredBatch>(const storage::Entry&)> to_batch;
   // Instead of `to_batch`, where an entry may hold several: those at this place.
   std::function<std::vector<StoredBatch>(const storage::Entry&, const Place&)> to_batches = {};
-  // The first records of stored batches whose offsets may depend on entries that this replica
-  // lacks.
-  std::vector<RecordId> unplaced = {};
+  // Of a type whose replicas may differ above `committed`: the first record of each batch that it
+  // has stored there. That includes those behind a gap, whose offsets it does not know.
+  std::optional<std::vector<RecordId>> undecided = {};
   // Of a type with elections: the highest term, or round of a ballot, that it has stored.
   std::optional<uint64_t> term = {};
 };

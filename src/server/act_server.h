@@ -14,6 +14,7 @@
 #include "admin/act_table.h"
 #include "admin/node_status.h"
 #include "async/task_group.h"
+#include "async/work_queue.h"
 #include "keep/keepers.h"
 #include "loglets/factory.h"
 #include "metastore/cluster/node_metastore.h"
@@ -129,6 +130,7 @@ class ActServer final : public virtuallog::KeepService {
   std::shared_ptr<const metastore::Directory> directory_;  // null: not known yet
   ActOptions options_;
   std::map<std::pair<std::string, SegmentIndex>, std::shared_ptr<Helping>> helping_;
+  std::map<std::string, std::shared_ptr<async::WorkQueue>> swap_turns_;  // of logs being swapped
   size_t running_ = 0;
   bool following_ = false;
   bool stopping_ = false;

@@ -17,7 +17,16 @@ Task<StatusOr<ActReply>> ActServer::Swap(std::string who, ActRequest act) {
   request.policy = std::move(act.policy);
   request.who = std::move(who);
   request.times = &reply.times;
+  // Each rival of a swap writes to the metastore and helps the winner, so a backlog of swaps would
+  // slow every one of them down. They take turns, but a repair does not wait.
+  std::shared_ptr<async::WorkQueue>& shared = swap_turns_[act.log];
+  if (shared == nullptr) shared = std::make_shared<async::WorkQueue>(env_.scheduler(), 1);
+  const std::shared_ptr<async::WorkQueue> turns = shared;
+  async::WorkQueue::Ticket turn = 0;
+  if (!act.repair) turn = co_await turns->Enter(act.log, 0);
   Status done = co_await (*log)->Reconfigure(std::move(request));
+  turns->Leave(turn);
+  if (turns.use_count() == 2) swap_turns_.erase(act.log);
   VLOG_CO_RETURN_IF_ERROR(done);
   co_return std::move(reply);
 }

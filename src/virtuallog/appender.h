@@ -97,11 +97,11 @@ class Appender {
   void PumpAt(Instant when);
   void Send();
   void Take(Answer answer);
+  void ShowAcknowledged(const Segment& segment, SeqNo first, Offset offset, bool after_seal);
   // After idleness: has the committed tail told anew, then sends.
   Task<void> Freshen();
   void Deliver();
   // While nothing is answered: whether full disks are the reason, who waits has to hear of it.
-  void ShowAcknowledged(const Segment& segment, SeqNo first, Offset offset, bool after_seal);
   void WatchSoon();
   Task<void> AskWhy();
   std::string NoRoom(const loglets::FullDisks& full) const;

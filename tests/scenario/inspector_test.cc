@@ -201,6 +201,13 @@ TEST_CASE("Inspector: two values for one subject fail a run") {
   CHECK_THAT(report.why, Catch::Matches("the leader is n., but it was n."));
 }
 
+TEST_CASE("Swaps: a backlog at the nodes drains on slow disks") {
+  const Scenario rivals = Parsed(
+      "mode checking\nlog striped\ndisks 100us..20ms\nrun mixed, 2 clients\n"
+      "certificates optional\n500ms swap to any\n3s secure\n5s end");
+  for (uint64_t seed = 1; seed <= 6; ++seed) CHECK(RunExperiment(rivals, seed, {}).why.empty());
+}
+
 TEST_CASE("Built-in simulations: all of a cluster vary, and merged ones keep their names") {
   for (const SimScenario& each : SimScenarios()) {
     if (each.text.empty()) continue;

@@ -32,10 +32,11 @@ Remains RemainsOfAcceptor(const storage::StreamState& state) {
   remains.committed = acceptor->applied().end();
   remains.tail = applied.end();
   remains.rank = rank;
+  std::vector<RecordId>& undecided = remains.undecided.emplace();
   remains.term = acceptor->promised().round;
   for (const auto& [slot, accepted] : acceptor->accepted()) {
     if (accepted.command.kind == paxos::Command::Kind::kBatch)
-      remains.unplaced.push_back({accepted.command.header.writer, accepted.command.header.first});
+      undecided.push_back({accepted.command.header.writer, accepted.command.header.first});
   }
   remains.find = [acceptor, suffix](Offset from, Offset to) {
     if (from >= acceptor->applied().end()) {

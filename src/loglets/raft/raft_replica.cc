@@ -129,6 +129,10 @@ electing::ReplicaKind RaftReplicaKind(RaftOptions options) {
     remains.tail = raft->log().end();
     remains.rank.emplace(raft->last_term().value(), raft->last().value());
     remains.term = raft->hard().term.value();
+    std::vector<RecordId>& undecided = remains.undecided.emplace();
+    for (const Unapplied& entry : raft->log().unapplied()) {
+      if (entry.taken) undecided.push_back({entry.batch.writer, entry.batch.first});
+    }
     remains.find = [raft](Offset from, Offset to) {
       std::optional<RaftState::Place> place = raft->FindRecords(from, to);
       return place ? Remains::Place{place->from, place->to} : Remains::Place();

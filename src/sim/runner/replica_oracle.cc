@@ -23,10 +23,12 @@ std::vector<loglets::NodeLife> ReplicasOf(const loglets::Needs& group) {
 
 bool HoldsOrHasTrimmed(const std::vector<loglets::Remains>& streams,
                        const env::Acknowledgement& record) {
-  const auto has_no_offset = [&record](const loglets::Remains& stream) {
-    return record.offset < stream.trim || std::ranges::count(stream.unplaced, record.record) > 0;
-  };
-  return std::ranges::any_of(streams, has_no_offset) || HoldsRecord(streams, record.offset);
+  return std::ranges::any_of(streams, [&record](const loglets::Remains& stream) {
+    if (record.offset < stream.trim) return true;
+    if (stream.undecided && record.offset >= stream.committed)
+      return std::ranges::count(*stream.undecided, record.record) > 0;
+    return HoldsRecord({stream}, record.offset);
+  });
 }
 
 // The seal of an in-sync set needs only its minimum.
@@ -84,12 +86,14 @@ std::optional<virtuallog::Chain> ReplicaOracle::NewestChain(const std::string& l
 
 ReplicaOracle::Holders ReplicaOracle::FindHolders(const env::Acknowledgement& record,
                                                   const loglets::Needs& group, size_t wanted,
-                                                  Evidence evidence) const {
+                                                  Evidence evidence) {
   Holders holders;
   const auto look = [&](NodeId node, const storage::StreamTable& streams) {
     const std::vector<loglets::Remains> remains =
         server::FindRemains(kinds_, streams, record.loglet);
-    holders.visible = holders.visible || !remains.empty();
+    if (!remains.empty()) visible_kinds_.insert(record.kind);
+    for (const loglets::Remains& stream : remains)
+      effort_ += stream.undecided ? stream.undecided->size() : 0;
     if (HoldsOrHasTrimmed(remains, record)) holders.nodes.insert(node);
   };
   std::vector<NodeId> unseen;
@@ -144,13 +148,12 @@ std::string ReplicaOracle::FindUndurable(const env::Election& election) const {
                       ToString(election.loglet));
 }
 
-std::string ReplicaOracle::FindUndurable(const env::Acknowledgement& record,
-                                         Evidence evidence) const {
+std::string ReplicaOracle::FindUndurable(const env::Acknowledgement& record, Evidence evidence) {
   loglets::Needs needs = NeedsOf(record.kind, record.params);
   size_t wanted = PromisedReplicas(needs, record.after_seal);
   Holders holders = FindHolders(record, needs.groups()[0], wanted, evidence);
   if (holders.count() >= wanted) return "";
-  if (!holders.visible && !registry::TraitsOf(record.kind, record.params).lists_parts) return "";
+  if (!registry::IsBuiltIn(record.kind) && !visible_kinds_.contains(record.kind)) return "";
 
   // The segment may have been trimmed, sealed or moved since. Voters that are down may know more.
   const std::optional<virtuallog::Chain> chain = NewestChain(record.loglet.log);

@@ -12,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "env/inspector.h"
@@ -36,9 +37,12 @@ class ReplicaOracle {
   };
   // Says so if fewer replicas than its type promises would keep the record in a power failure now.
   // "" otherwise, and for a record that is trimmed.
-  std::string FindUndurable(const env::Acknowledgement& record, Evidence evidence) const;
+  std::string FindUndurable(const env::Acknowledgement& record, Evidence evidence);
   // The same if a write quorum could forget the term. It reads no disk.
   std::string FindUndurable(const env::Election& election) const;
+
+  // How many undecided batches those checks have gone through since the last call.
+  uint64_t TakeEffort() { return std::exchange(effort_, 0); }
 
   // By part and node, how far the replicas of an open segment have got. It leaves out those that
   // need not catch up, and is empty if the segment is about to end.
@@ -57,7 +61,6 @@ class ReplicaOracle {
   struct Holders {
     std::set<NodeId> nodes;
     size_t excused = 0;
-    bool visible = false;  // some journal shows the loglet
     [[nodiscard]] size_t count() const { return nodes.size() + excused; }
   };
   [[nodiscard]] loglets::Needs NeedsOf(const std::string& kind, const std::string& params) const;
@@ -66,7 +69,7 @@ class ReplicaOracle {
   // Null if the disk is missing, too large or unreadable.
   [[nodiscard]] std::unique_ptr<DurableJournal> ReadDisk(uint64_t node) const;
   Holders FindHolders(const env::Acknowledgement& record, const loglets::Needs& group,
-                      size_t wanted, Evidence evidence) const;
+                      size_t wanted, Evidence evidence);
   // As the running metastore voters have it.
   [[nodiscard]] std::optional<virtuallog::Chain> NewestChain(const std::string& log) const;
   using Disks = std::map<uint64_t, std::unique_ptr<DurableJournal>>;
@@ -77,6 +80,8 @@ class ReplicaOracle {
   const RoleFinder& roles_;
   const Faults& faults_;
   const server::Hostables kinds_;
+  std::set<std::string> visible_kinds_;  // whose Salvage() has shown something
+  uint64_t effort_ = 0;
 };
 
 }  // namespace vlog::testing

@@ -11,6 +11,8 @@ namespace {
 // A state is checked after about one change for each so many of its bytes.
 constexpr size_t kBytesACheck = 2048;
 constexpr uint64_t kAcknowledgementsACheck = 4;
+// A check goes through all batches in flight, so it lets one acknowledgement pass for so many.
+constexpr uint64_t kEffortAnAcknowledgement = 8;
 // A run that measures has much more load, and is not meant to find bugs.
 constexpr uint64_t kRarerWhenMeasuring = 16;
 // After an election or a change of the chain.
@@ -54,6 +56,10 @@ void RunInspector::OnElected(const env::Election& election) {
 void RunInspector::OnAcknowledged(env::Acknowledgement batch) {
   ++acknowledged_;
   const uint64_t one_in = kAcknowledgementsACheck * (measures_ ? kRarerWhenMeasuring : 1);
+  if (skips_ > 0) {
+    --skips_;
+    return;
+  }
   if (eager_ == 0 && dice_() % one_in != 0) return;
   eager_ -= eager_ > 0 ? 1 : 0;
   due_.push_back(std::move(batch));
@@ -75,6 +81,7 @@ void RunInspector::CheckAcknowledged() {
       if (!lack.empty()) return report_.Fail(kDurabilityRule, "after it was acknowledged, " + lack);
     }
   }
+  skips_ += oracle_.TakeEffort() / kEffortAnAcknowledgement;
 }
 
 }  // namespace vlog::testing

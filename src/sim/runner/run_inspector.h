@@ -50,6 +50,7 @@ class RunInspector final : public env::Inspector {
   std::map<std::string, std::string> agreed_;
   int eager_ = 0;  // so many more acknowledgements are all checked
   uint64_t acknowledged_ = 0;
+  uint64_t skips_ = 0;  // so many more are not checked
   uint64_t checked_ = 0;
   uint64_t next_disk_read_ = 0;              // in `checked_`
   std::vector<env::Acknowledgement> due_;    // of this step
