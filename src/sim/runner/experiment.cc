@@ -81,12 +81,9 @@ Experiment::~Experiment() {
   for (uint64_t node : members_) nodes_.Kill(node);  // before their store goes
 }
 
-RunReport Experiment::Run() {
-  if (Begin()) {
-    const uint64_t acknowledged = inspector_.acknowledged();
-    Play();
-    workloads_appended_ = !workloads_.empty() && inspector_.acknowledged() > acknowledged;
-  }
+RunReport Experiment::Run(bool may_be_vacuous) {
+  may_be_vacuous_ = may_be_vacuous;
+  if (Begin()) Play();
   seen_.End();
   counters_.Sample(world().now() - seen_.start());
   if (!seen_.segments().empty()) segments_ = seen_.segments().rbegin()->first.value() + 1;
@@ -352,7 +349,7 @@ RunReport RunExperiment(const scenario::Scenario& scenario, uint64_t seed,
   std::vector<size_t> kept;
   const scenario::Scenario drawn =
       Drawn(scenario, seed, server::NamesOf(options.kinds.hosted()), &kept);
-  RunReport report = Experiment(drawn, seed, options).Run();
+  RunReport report = Experiment(drawn, seed, options).Run(!scenario.vary.empty());
   for (auto& [event, line] : report.happened) event = kept[event];
   return report;
 }

@@ -204,7 +204,7 @@ void Experiment::Finish() {
     Fail("stale read", "a replica's read missed an acknowledged command");
   const uint64_t reads = seen_.meter().series(scenario::Operation::kRead).all().answered;
   if ((scenario_.write.writers > 0 || watched_ != kLabLog) &&
-      seen_.acked() + served_ + reads == 0 && !workloads_appended_)
+      seen_.acked() + served_ + reads == 0 && !may_be_vacuous_)
     Fail("vacuous", "no append was acknowledged");
   Judge();
   report_.trace_hash = world().trace_hash();

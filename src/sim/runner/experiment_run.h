@@ -29,7 +29,9 @@ class Experiment {
  public:
   Experiment(const scenario::Scenario& scenario, uint64_t seed, const RunOptions& options);
   ~Experiment();
-  RunReport Run();
+  // A seed that has drawn slow hardware and dense faults may get no append through. Its scenario is
+  // then vacuous only if all seeds are.
+  RunReport Run(bool may_be_vacuous);
 
  private:
   static constexpr Duration kStartLimit = std::chrono::minutes(1);
@@ -163,8 +165,8 @@ class Experiment {
   std::vector<std::string> logs_;  // that are in use, the watched one first
   std::vector<std::unique_ptr<Workload>> workloads_;
   std::vector<std::unique_ptr<LabClient>> drivers_;
-  uint64_t served_ = 0;              // operations of workloads on other logs
-  bool workloads_appended_ = false;  // before the end, even if none of their operations ended
+  uint64_t served_ = 0;  // operations of workloads on other logs
+  bool may_be_vacuous_ = false;
   WorkloadCounts last_counts_;
   std::unique_ptr<Operators> operators_;
   std::unique_ptr<Clients> clients_;

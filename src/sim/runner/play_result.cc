@@ -45,7 +45,7 @@ std::string NameOf(const std::string& file, const scenario::Scenario& scenario) 
 }
 
 void PlayResult::Add(uint64_t seed, const RunReport& report) {
-  ++seeds_;
+  if (seeds_++ == 0) first_seed_ = seed;
   acked_ += report.acked;
   failed_appends_ += report.failed;
   swaps_ += report.swaps;
@@ -74,6 +74,12 @@ void PlayResult::AddUnlike(uint64_t seed) {
 }
 
 void PlayResult::Finish() {
+  const bool writes = !scenario_.runs.empty() ||
+                      (scenario_.write.writers > 0 && scenario_.read_percent.value() < 100);
+  if (broken_.empty() && !scenario_.vary.empty() && writes && seeds_ > 0 && acked_ == 0) {
+    BrokenRule& vacuous = broken_["vacuous"] = {seeds_, first_seed_, {}};
+    vacuous.report.Fail("vacuous", "no append was acknowledged in any seed");
+  }
   // A run that fails ends there.
   for (size_t i = 0; broken_.empty() && i < happened_.size(); ++i) {
     bool due = TimesDue(scenario_, i) * static_cast<double>(seeds_) >= kSurelyHappens;

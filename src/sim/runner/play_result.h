@@ -51,6 +51,7 @@ class PlayResult {
   const std::string file_;
   const scenario::Scenario& scenario_;
   uint64_t seeds_ = 0;
+  uint64_t first_seed_ = 0;
   uint64_t failed_ = 0;
   uint64_t acked_ = 0;
   uint64_t failed_appends_ = 0;

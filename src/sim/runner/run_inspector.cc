@@ -54,7 +54,6 @@ void RunInspector::OnElected(const env::Election& election) {
 }
 
 void RunInspector::OnAcknowledged(env::Acknowledgement batch) {
-  ++acknowledged_;
   const uint64_t one_in = kAcknowledgementsACheck * (measures_ ? kRarerWhenMeasuring : 1);
   if (skips_ > 0) {
     --skips_;

@@ -30,8 +30,6 @@ class RunInspector final : public env::Inspector {
   void OnElected(const env::Election& election) override;
   void OnAcknowledged(env::Acknowledgement batch) override;
 
-  [[nodiscard]] uint64_t acknowledged() const { return acknowledged_; }  // batches
-
   // After each step.
   void Turn() {
     if (!due_.empty()) CheckAcknowledged();
@@ -48,8 +46,7 @@ class RunInspector final : public env::Inspector {
   RunReport& report_;
   std::minstd_rand dice_;  // The run must not depend on the samples.
   std::map<std::string, std::string> agreed_;
-  int eager_ = 0;  // so many more acknowledgements are all checked
-  uint64_t acknowledged_ = 0;
+  int eager_ = 0;       // so many more acknowledgements are all checked
   uint64_t skips_ = 0;  // so many more are not checked
   uint64_t checked_ = 0;
   uint64_t next_disk_read_ = 0;              // in `checked_`
