@@ -33,7 +33,7 @@ def run_seed(simulator: Path, arguments: list[str], seconds: float) -> tuple[str
 def failed_check(output: str) -> str | None:
     """A CHECK or a rule of the simulator. A timeout, a silent crash and a vacuous run do not count."""
     found = re.search(r"CHECK failed: .*", output) or re.search(r"(?<=\n  ).+(?=(\n.*)*\n  replay: )", output)
-    return found[0] if found and not found[0].startswith(("vacuous", "crash")) else None
+    return found[0] if found and not found[0].startswith(("vacuous", "a crash", "a timeout")) else None
 
 
 def hunt(mutant: Path, unmutated: Path, file: str, budget: float, first: int = 1) -> Detection | None:

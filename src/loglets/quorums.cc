@@ -73,7 +73,8 @@ std::optional<Tolerance> ToleranceOf(const Needs& needs, const IsAvailable& avai
 }
 
 Status CheckCanSeal(const Needs& needs, size_t needed, const IsAvailable& available) {
-  const std::vector<NodeLife>& replicas = GroupsNeeded(needs, Operation::kSeal).front().some_of;
+  const std::span<const Needs> groups = GroupsNeeded(needs, Operation::kSeal);
+  const std::vector<NodeLife>& replicas = groups.front().some_of;
   std::vector<uint64_t> missing;
   for (const NodeLife& life : replicas) {
     if (!available(life)) missing.push_back(life.node.value());

@@ -273,6 +273,7 @@ Task<StatusOr<ActReply>> ActServer::Help(rpc::Request request, ActRequest act) {
   if (reads) {
     StatusOr<Lsn> tail = co_await (*log)->CheckTail();
     VLOG_CO_RETURN_IF_ERROR(tail);
+    reply.done = act.what != What::kCopies;
   } else if (act.what == What::kCopies) {
     reply.done = co_await (*log)->AwaitCopies(*act.segment);
   } else {

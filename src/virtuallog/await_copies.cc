@@ -32,6 +32,10 @@ bool HasCopies(const LogContext& context, SegmentIndex index) {
 Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
   async::Scheduler& scheduler = context.env().scheduler();
   Instant until = scheduler.Now() + context.round_trip().Handover(kCopiesPatience);
+  // Only a chain in which the segment is sealed has its flag. A node that answers for a writer may
+  // not have seen that chain yet.
+  if (context.chain()->last().index <= segment) (void)co_await context.Refresh();
+  if (context.chain()->last().index <= segment) co_return false;
   if (HasCopies(context, segment)) co_return true;
 
   if (context.acts() != nullptr) {

@@ -81,6 +81,15 @@ TEST_CASE("Overload: appends, large reads, swaps and snapshots finish on slow li
   }
 }
 
+TEST_CASE("Overload: a node that has not seen a seal does not vouch for the segment's replicas") {
+  OperatorWorld world(1);
+  REQUIRE(world.user.Run(world.appender->Append("a")).ok());
+  const SegmentIndex open = world.log->known_chain()->last().index;
+  CHECK_FALSE(world.user.Run(world.log->AwaitCopies(open)));
+  REQUIRE(world.user.Run(world.log->Reconfigure(virtuallog::ReconfigureRequest())).ok());
+  CHECK(world.user.Run(world.log->AwaitCopies(open)));
+}
+
 TEST_CASE("Overload: a reader's own deadline holds, and its next call continues the transfer") {
   OperatorWorld world(1);
   REQUIRE(world.user.Run(world.appender->Append(std::string(1 << 20, 'x'))).ok());
