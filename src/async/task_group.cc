@@ -18,8 +18,8 @@ Task<void> PostUnlessWaited(Task<void> task, const StepCounter* counter) {
 
 // Before Boost 1.89, co_spawn posts once more after a task that has never waited. A simulated task
 // does that itself, so that a seed takes the same steps with every version.
-Task<void> WithFixedSteps(const boost::asio::any_io_executor& executor, Task<void> task) {
-  auto& context = boost::asio::query(executor, boost::asio::execution::context);
+Task<void> WithFixedSteps(const boost::asio::any_io_executor* executor, Task<void> task) {
+  auto& context = boost::asio::query(*executor, boost::asio::execution::context);
   if (!boost::asio::has_service<StepCounter>(context)) return task;
   return PostUnlessWaited(std::move(task), &boost::asio::use_service<StepCounter>(context));
 }
@@ -32,13 +32,13 @@ void TaskGroup::Spawn(Task<void> task) {
     VLOG_CHECK(!error, "no exception leaves a task");
     if (--active_ == 0) idle_.NotifyAll();
   };
-  task = WithFixedSteps(scheduler_.executor(), std::move(task));
+  task = WithFixedSteps(&scheduler_.executor(), std::move(task));
   boost::asio::co_spawn(scheduler_.executor(), std::move(task), std::move(done));
 }
 
 void SpawnRoot(boost::asio::any_io_executor executor, Task<void> task) {
   auto done = [](std::exception_ptr error) { VLOG_CHECK(!error, "no exception leaves a task"); };
-  task = WithFixedSteps(executor, std::move(task));
+  task = WithFixedSteps(&executor, std::move(task));
   boost::asio::co_spawn(std::move(executor), std::move(task), std::move(done));
 }
 

@@ -121,7 +121,7 @@ TEST_CASE("Limits: they reach each protocol, and stall limits follow them") {
   const std::string log =
       "log " + GENERATE(as<std::string>(), "sequencer", "raft", "paxos", "ledger");
   const auto run = [&log](const std::string& lines) {
-    const RunReport report = RunExperiment(Parsed(log + "\ndelay 1ms\n" + lines), 1, {});
+    RunReport report = RunExperiment(Parsed(log + "\ndelay 1ms\n" + lines), 1, {});
     REQUIRE(report.why.empty());
     return report;
   };

@@ -14,6 +14,13 @@ bool Scenario::Measures() const {
          target != Target::kLog || poisson || std::ranges::any_of(expect, is_figure);
 }
 
+bool Scenario::HarmsDisks() const {
+  return std::ranges::any_of(events, [](const TimedEvent& each) {
+    const auto* disk = std::get_if<Disk>(&each.event);
+    return disk != nullptr && !disk->passes();
+  });
+}
+
 std::string Scenario::ZoneOfClient(uint32_t number) const {
   const bool reads = number > write.writers && number <= write.writers + readers;
   if (reads && !reader_zones.empty())

@@ -13,9 +13,9 @@
 #include <variant>
 #include <vector>
 
-#include "base/protocol_limits.h"
 #include "base/time.h"
 #include "sim/scenario/event.h"
+#include "sim/scenario/variation.h"
 
 namespace vlog::scenario {
 
@@ -48,14 +48,6 @@ struct Run {
 inline bool HasRates(const Run& run) { return run.name == "mixed" || run.name == "rivals"; }
 
 enum class Certificates { kNone, kOptional, kRequired };
-
-// `mode checking`; see Scenario::Measures().
-enum class Mode : uint8_t { kInferred, kChecking, kMeasuring };
-
-// `vary disks limits`: what each seed draws; see Drawn().
-enum class Aspect : uint8_t { kDisks, kDelay, kLimits, kSwaps, kPower, kLoad };
-inline constexpr std::array<const char*, 6> kAspects = {"disks", "delay", "limits",
-                                                        "swaps", "power", "load"};
 
 // `target machine`: what the writers call.
 enum class Target { kLog, kMachine, kLoglet };
@@ -240,12 +232,7 @@ struct Scenario {
         events, [](const TimedEvent& each) { return std::holds_alternative<Kind>(each.event); });
   }
   // Whether a disk may lose data, or stop its node.
-  bool HarmsDisks() const {
-    return std::ranges::any_of(events, [](const TimedEvent& each) {
-      const auto* disk = std::get_if<Disk>(&each.event);
-      return disk != nullptr && !disk->passes();
-    });
-  }
+  bool HarmsDisks() const;
   // "" without zones. Nodes that no zone names take them in turn.
   std::string ZoneOf(NodeId node) const {
     for (const Zone& zone : zones) {

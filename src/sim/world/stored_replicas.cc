@@ -5,26 +5,36 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "backup/restore.h"
 #include "backup/salvaged_log.h"
 #include "loglets/tombstones.h"
 #include "metastore/paxos/acceptor_server.h"
 #include "registry/lookup.h"
 #include "server/stream_owners.h"
+#include "sim/world/durable_journal.h"
 
 namespace vlog::testing {
 
 StoredReplicas::StoredReplicas(NodeWorld& world, const std::set<uint64_t>& nodes) {
-  for (uint64_t node : nodes)
-    disks_[node] = std::make_unique<DurableJournal>(world.image(node), *kinds_);
+  for (uint64_t node : nodes) disks_[node].image = world.image(node).Copy();
+  for (auto& [node, disk] : disks_) {
+    disk.image->SetLatency(Duration(0), Duration(0));
+    disk.env = std::make_unique<env::SimEnv>(world.world, *disk.image, "oracle", &world.fabric);
+    auto opened = RunTask(world.world, *disk.env,
+                          storage::JournalView::Open(*disk.env, server::kJournalDirectory,
+                                                     backup::NodeStreamStates()));
+    if (opened && opened->ok()) disk.journal = std::move(**opened);
+    disk.env->Crash();
+  }
 }
 
 std::vector<loglets::Remains> StoredReplicas::PartsOf(const DiskCopy& disk, const std::string& log,
                                                       const client::SegmentView& segment,
                                                       size_t group) {
   std::vector<loglets::Remains> parts;
-  if (disk->view() == nullptr) return parts;
+  if (disk.journal == nullptr) return parts;
   LogletId id{log, segment.index, segment.proposal};
-  for (auto& part : backup::Salvage(disk->view(), id, segment.needs)) {
+  for (auto& part : backup::Salvage(disk.journal.get(), id, segment.needs)) {
     if (part.stripe == group) parts.push_back(std::move(part.remains));
   }
   return parts;
@@ -141,7 +151,7 @@ static bool IsOfListedPart(const storage::Stream& stream) {
 
 std::string StoredReplicas::FindUnassigned(const std::vector<client::LogView>& logs) const {
   for (const auto& [node, disk] : disks_) {
-    if (disk->view() == nullptr) continue;
+    if (disk.journal == nullptr) continue;
     std::set<storage::StreamId> assigned;
     auto assign = [&, node = node, &disk = disk](const client::LogView& log,
                                                  const client::SegmentView& segment) {
@@ -156,7 +166,7 @@ std::string StoredReplicas::FindUnassigned(const std::vector<client::LogView>& l
     for (const client::LogView& log : logs) {
       for (const client::SegmentView& segment : log.segments) assign(log, segment);
     }
-    for (const auto& [id, stream] : disk->view()->streams().streams()) {
+    for (const auto& [id, stream] : disk.journal->streams().streams()) {
       bool is_replica = metastore::NewAcceptorStreamState(stream->kind) == nullptr &&
                         dynamic_cast<loglets::TombstoneState*>(stream->state.get()) == nullptr;
       if (!is_replica || assigned.contains(id) || !IsOfListedPart(*stream)) continue;

@@ -11,15 +11,15 @@
 #include <vector>
 
 #include "client/cluster_view.h"
-#include "sim/world/durable_journal.h"
 #include "sim/world/node_world.h"
+#include "storage/journal_view.h"
 
 namespace vlog::testing {
 
-// Thread rule: the world's.
+// Thread rule: the world's, outside of a step.
 class StoredReplicas {
  public:
-  // What would survive a power failure of these nodes now.
+  // What would survive a power failure of these nodes now. Steps the world while it reads.
   StoredReplicas(NodeWorld& world, const std::set<uint64_t>& nodes);
 
   // Names the first untrimmed record below `tail` that fewer than `wanted` disks hold; "" if none.
@@ -38,7 +38,11 @@ class StoredReplicas {
   [[nodiscard]] std::string FindMissedTrim(const client::LogView& log) const;
 
  private:
-  using DiskCopy = std::unique_ptr<DurableJournal>;
+  struct DiskCopy {
+    std::unique_ptr<env::SimDiskImage> image;
+    std::unique_ptr<env::SimEnv> env;
+    std::unique_ptr<storage::JournalView> journal;  // null: it cannot be read
+  };
 
   // Of one of the segment's Needs::groups().
   static std::vector<loglets::Remains> PartsOf(const DiskCopy& disk, const std::string& log,
@@ -52,9 +56,6 @@ class StoredReplicas {
                                                     const client::SegmentView& segment,
                                                     size_t group) const;
 
-  // The disks refer to it, so it keeps its address.
-  std::shared_ptr<server::Hostables> kinds_ =
-      std::make_shared<server::Hostables>(server::HostableKinds());
   std::map<uint64_t, DiskCopy> disks_;
 };
 
