@@ -48,7 +48,7 @@ RunReport RunWithRaft(const std::string& text, const std::function<ReplicaKind()
 
 // The disks of its nodes seem to hold what `change` makes of them.
 RunReport RunWithDisks(const std::function<void(loglets::Remains*)>& change) {
-  return RunWithRaft("1s end", [&change] {
+  return RunWithRaft("10s end", [&change] {
     ReplicaKind kind = loglets::raft::RaftReplicaKind();
     kind.salvage = [salvage = kind.salvage, &change](const storage::StreamState& state) {
       loglets::Remains remains = salvage(state);
