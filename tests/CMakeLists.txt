@@ -198,7 +198,7 @@ vlog_test(idle SOURCES scenario/idle_test.cc DEPS vlog_embedded vlog_harness)
 vlog_test(swaps SOURCES scenario/quorums_test.cc scenario/swaps_test.cc DEPS vlog_backup vlog_sim vlog_testing)
 vlog_test(size SOURCES scenario/long_chain_test.cc scenario/long_work_test.cc DEPS vlog_archive vlog_backup vlog_harness)
 vlog_test(protocols SOURCES scenario/protocols_test.cc DEPS vlog_lab vlog_loglet_suite)
-vlog_test(detector SOURCES scenario/detector_test.cc unit/detector_core_test.cc DEPS vlog_sim vlog_testing)
+vlog_test(detector SOURCES scenario/detector_test.cc scenario/slow_quorum_test.cc unit/detector_core_test.cc DEPS vlog_sim vlog_testing)
 vlog_test(reading SOURCES scenario/reading_costs_test.cc scenario/reading_crowd_test.cc scenario/reading_rules_test.cc DEPS vlog_sim vlog_testing)
 vlog_test(overload SOURCES scenario/half_swaps_test.cc scenario/overload_test.cc scenario/round_trips_test.cc scenario/scale_test.cc DEPS vlog_sim vlog_testing)
 vlog_test(damage

@@ -163,6 +163,8 @@ PARTS = [
          command="python3 tests/integration/upgrade_test.py build"),
     Part("crowds", "1,000 simulated readers of one log, and one reader of 5,000 logs", targets="test_reading",
          command="env VLOG_FULL_SIZE=1 build/bin/test_reading [crowd]"),
+    Part("full-links", "12 seeds of a Paxos failover on full links", targets="test_detector",
+         command="env VLOG_FULL_SIZE=1 build/bin/test_detector [full-links]"),
     Part("pairs", "every pair of operator commands overlaps in the simulator", targets="test_placement",
          command="env VLOG_FULL_SIZE=1 build/bin/test_placement [pairs]"),
     *(Part(f"long-simulation-{k}", "1,000 seeds of each built-in simulation", targets="vlog-sim",

@@ -36,6 +36,11 @@ class RoundTrip {
     loaded.needed_.load = std::max(needed_.load, std::min(load, kHighestLoad) - kUsualLoad);
     return loaded;
   }
+  RoundTrip WithWriteLatency(Duration latency) const {
+    RoundTrip slow = *this;
+    slow.write_latency_ = latency;
+    return slow;
+  }
   RoundTrip WithStall(Duration stall) const {
     RoundTrip stalled = *this;
     stalled.stall_ = stalled.needed_.stall = stall;
@@ -56,6 +61,8 @@ class RoundTrip {
     return both;
   }
   Duration stall() const { return stall_; }
+  // Of the disks of a quorum, without the queues on links; 0 if it is usual.
+  Duration write_latency() const { return write_latency_; }
   // Above the usual.
   Duration load() const { return load_; }
 
@@ -98,6 +105,7 @@ class RoundTrip {
     Duration stall{0};
     friend bool operator==(const Part&, const Part&) = default;
   } needed_;
+  Duration write_latency_{0};
 };
 
 }  // namespace vlog

@@ -212,6 +212,7 @@ RoundTrip Detector::Among(Nodes nodes, size_t quorum, NodeId leader, Instant now
   if (Of(self_).load.relieves && stall > Duration(0)) stall = bounds_.longest;
   return RoundTrip(farthest_)
       .WithLoad(disk + std::max(links, backlog))
+      .WithWriteLatency(disk)
       .WithStall(stall)
       .Needing(needed);
 }

@@ -10,6 +10,7 @@
 #include <tuple>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "base/backoff.h"
 #include "rpc/channel.h"
 #include "rpc/dispatcher.h"
@@ -102,6 +103,14 @@ class Peers {
   const std::vector<NodeId>& voters() const { return voters_; }
   // For work that may involve any node, and needs a majority of the voters.
   RoundTrip round_trip() const;
+  // The members whose speed sets a wait for these replicas. It leaves out a node that has another
+  // disk by now or a full one, because that node answers quickly and stores nothing.
+  using Carriers = absl::InlinedVector<NodeId, 9>;
+  Carriers CarriersOf(std::span<const Replica> replicas) const;
+  // A register of the metastore expects this disk on that voter.
+  void NoteVoter(const Replica& voter) {
+    if (addresses_.contains(voter.node)) voter_disks_[voter.node] = voter.disk;
+  }
   // For work that needs so many of these replicas.
   RoundTrip round_trip(std::span<const Replica> replicas, size_t disks) const;
   // For a replica of an elected leader: with the load of that leader and of `quorum` voters only.
@@ -151,6 +160,7 @@ class Peers {
   std::map<std::tuple<NodeId, Method, std::string>,
            std::pair<Instant, std::weak_ptr<std::vector<CallDone>>>>
       shared_;
+  std::map<NodeId, DiskId> voter_disks_;
   GrowingBound commit_bound_{std::chrono::minutes(16)};
   GrowingBound give_up_bound_{std::chrono::minutes(16)};
   mutable std::pair<Instant, RoundTrip> trip_;  // of the cluster, and until when that holds

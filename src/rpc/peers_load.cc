@@ -1,5 +1,6 @@
 // The detector, applied to the members of the cluster.
-#include "absl/container/inlined_vector.h"
+#include <algorithm>
+
 #include "rpc/peers.h"
 
 namespace vlog::rpc {
@@ -30,23 +31,45 @@ RoundTrip Peers::round_trip() const {
   const std::vector<NodeId> nodes = Nodes();
   RoundTrip trip = RoundTripAmong(nodes, nodes.size() / 2 + 1, NodeId());
   if (!voters_.empty()) {
-    const RoundTrip needed = RoundTripAmong(voters_, voters_.size() / 2 + 1, NodeId());
-    trip = trip.WithLoad(needed.load() + RoundTrip::kUsualLoad).Needing(needed);
+    std::vector<Replica> voters;
+    voters.reserve(voters_.size());
+    for (const NodeId node : voters_)
+      voters.push_back({node, voter_disks_.contains(node) ? voter_disks_.at(node) : DiskId()});
+    const RoundTrip needed = RoundTripAmong(CarriersOf(voters), voters_.size() / 2 + 1, NodeId());
+    trip = trip.WithLoad(needed.load() + RoundTrip::kUsualLoad)
+               .WithWriteLatency(std::max(trip.write_latency(), needed.write_latency()))
+               .Needing(needed);
   }
   trip_ = {now + kHolds, trip};
   return trip;
 }
 
-RoundTrip Peers::round_trip(std::span<const Replica> replicas, size_t disks) const {
-  constexpr size_t kUsualReplicas = 9;
-  const Detector& detector = health_.detector();
-  absl::InlinedVector<NodeId, kUsualReplicas> nodes;
+Peers::Carriers Peers::CarriersOf(std::span<const Replica> replicas) const {
+  Carriers nodes;
   for (const Replica& replica : replicas) {
-    // A hung disk is replaced, not waited for.
-    if (detector.calm() || detector.Of(replica.node).load.hung == Duration(0) ||
-        !IsUnusable(replica.node))
-      nodes.push_back(replica.node);
+    const Detector::Estimate& peer = health_.detector().Of(replica.node);
+    const DiskId disk = replica.node == identity_.node ? identity_.disk : peer.life.first;
+    const bool other_disk = disk != DiskId() && replica.disk != DiskId() && disk != replica.disk;
+    if (!other_disk && !peer.load.full) nodes.push_back(replica.node);
   }
+  // If no disk has room, seals and trims still wait for them.
+  if (!nodes.empty()) return nodes;
+  for (const Replica& replica : replicas) nodes.push_back(replica.node);
+  return nodes;
+}
+
+RoundTrip Peers::round_trip(std::span<const Replica> replicas, size_t disks) const {
+  const Detector& detector = health_.detector();
+  Carriers nodes = CarriersOf(replicas);
+  if (detector.calm()) return RoundTripAmong(nodes, disks, NodeId());
+  // A hung disk is replaced, not waited for, unless no successor could do without it either.
+  const auto hangs = [&](NodeId node) {
+    return detector.Of(node).load.hung > Duration(0) && IsUnusable(node);
+  };
+  const auto sound = static_cast<size_t>(
+      std::ranges::count_if(nodes, [&](NodeId node) { return Hears(node) && !hangs(node); }));
+  if (sound >= disks || 2 * disks > replicas.size() + 1)
+    nodes.erase(std::remove_if(nodes.begin(), nodes.end(), hangs), nodes.end());
   return RoundTripAmong(nodes, disks, NodeId());
 }
 

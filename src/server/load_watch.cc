@@ -8,7 +8,6 @@
 namespace vlog::server {
 namespace {
 
-constexpr Duration kHungAfter = std::chrono::seconds(5);
 constexpr Duration kSlowAbove = std::chrono::milliseconds(500);
 constexpr Duration kLogLoadEvery = std::chrono::seconds(5);
 
@@ -37,9 +36,10 @@ void LoadWatch::Look(Duration late) {
   rpc::Detector& detector = peers_.health().detector();
   const std::vector<NodeId> members = peers_.Nodes();
   const Duration stalled = Stalled();
+  MeasureWrites();
   rpc::NodeLoad own{AboveUsual(journal_.load().Delay(Now())),
                     AboveUsual(detector.LinkDelay(members, Now())),
-                    stalled >= kHungAfter ? AboveUsual(stalled) : Duration(0)};
+                    stalled >= hung_after_ ? AboveUsual(stalled) : Duration(0)};
   for (NodeId witness : members) {
     if (detector.calm() || !peers_.Hears(witness)) continue;
     for (NodeId node : detector.Of(witness).load.unusable) Complain(node);
@@ -62,6 +62,18 @@ void LoadWatch::Look(Duration late) {
               (own.disk > Duration(0) && journal_.QueuedBytes() > kCongestedBytes));
   detector.Review(std::move(own), late, stalled, members, Now());
   LogChanges();
+}
+
+// On a disk that is known to be slow, a write that starts a new file takes many times the last one.
+void LoadWatch::MeasureWrites() {
+  constexpr int kOperations = 10;
+  constexpr Duration kAtMost = std::chrono::seconds(30);
+  const Histogram& writes = journal_.load().write_nanos();
+  const uint64_t count = writes.count() - std::exchange(writes_, writes.count());
+  const double nanos = writes.sum() - std::exchange(write_nanos_, writes.sum());
+  if (count == 0) return;
+  const Duration last(static_cast<int64_t>(nanos / static_cast<double>(count)));
+  hung_after_ = std::clamp<Duration>(kOperations * last, kHungAfter, kAtMost);
 }
 
 Duration LoadWatch::Stalled() const {
@@ -144,8 +156,8 @@ LoadStatus LoadWatch::status() const {
       status.unheard.push_back(node);
   }
   const std::string impairment = peers_.ImpairmentOf(self);
-  status.impaired = status.stalled >= kHungAfter || !impairment.empty();
-  if (status.stalled >= kHungAfter) {
+  status.impaired = status.stalled >= hung_after_ || !impairment.empty();
+  if (status.stalled >= hung_after_) {
     status.problem =
         "its disk has finished no write for " + InSeconds(status.stalled) + "; check the disk";
   } else if (status.impaired) {

@@ -33,6 +33,8 @@ class LoadWatch {
   const std::shared_ptr<rpc::RateBucket>& catch_up() const { return catch_up_; }
 
  private:
+  static constexpr Duration kHungAfter = std::chrono::seconds(5);
+
   struct Suspect {
     Incarnation incarnation;
     bool wanted = false;
@@ -46,6 +48,7 @@ class LoadWatch {
 
   // For how long the oldest write in progress has not finished.
   Duration Stalled() const;
+  void MeasureWrites();
   void Examine(NodeId node, Suspect& suspect);
   void Probe(NodeId node, Suspect& suspect);
   void PaceCatchUp(bool congested);
@@ -66,6 +69,9 @@ class LoadWatch {
   Instant log_at_;
   bool logged_ = false;
   Instant writing_since_ = Instant::Max();
+  uint64_t writes_ = 0;  // of the journal, at the last look
+  double write_nanos_ = 0;
+  Duration hung_after_ = kHungAfter;
 };
 
 }  // namespace vlog::server

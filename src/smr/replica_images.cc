@@ -109,15 +109,21 @@ void Replica::Impl::Say(SnapshotCore::Word word) {
 
 void Replica::Impl::AppendForKept(RecordKind kind, std::string_view body) {
   ++kept->under_way;
-  AppendImageRecord(kind, body, [weak = weak_from_this(), state = kept](const StatusOr<Lsn>& lsn) {
-    --state->under_way;
-    Self self = weak.lock();
-    if (self == nullptr) return;
-    self->snapshots.NoteRoom(lsn.status());
-    if (!lsn.ok() && self->kept == state)
-      self->CarryOut(self->snapshots.Failed(self->view(), lsn.status()));
-    self->moved.NotifyAll();
-  });
+  AppendImageRecord(
+      kind, body,
+      [weak = weak_from_this(), state = kept, bytes = body.size()](const StatusOr<Lsn>& lsn) {
+        --state->under_way;
+        Self self = weak.lock();
+        if (self == nullptr) return;
+        const RoundTrip trip = self->log.round_trip();
+        if (lsn.ok())
+          state->transit.Arrived(bytes, DistanceOf(trip), trip.write_latency(),
+                                 self->scheduler.Now());
+        self->snapshots.NoteRoom(lsn.status());
+        if (!lsn.ok() && self->kept == state)
+          self->CarryOut(self->snapshots.Failed(self->view(), lsn.status()));
+        self->moved.NotifyAll();
+      });
 }
 
 Task<void> Replica::Impl::WriteImage(Self self, std::shared_ptr<Kept> kept) {
@@ -179,7 +185,9 @@ Task<void> Replica::Impl::AwaitVerdict(Self self, std::shared_ptr<Kept> kept) {
 Task<void> Replica::Impl::AwaitWindow(Self self, std::shared_ptr<Kept> kept) {
   while (self->kept == kept) {
     const Instant now = self->scheduler.Now();
-    const Instant opens = kept->window.OpensAt(kept->under_way, DistanceOf(self->log.round_trip()));
+    Instant opens = kept->window.OpensAt(kept->under_way, DistanceOf(self->log.round_trip()));
+    if (!kept->transit.HasRoom(kept->under_way, kept->under_way * kChunkBytes))
+      opens = Instant::Max();
     if (opens <= now) break;
     const Duration pause = std::min(opens, now + kLook) - now;
     co_await Look(self, pause);

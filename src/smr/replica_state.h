@@ -12,6 +12,7 @@
 #include "async/scheduler.h"
 #include "async/timer.h"
 #include "base/send_window.h"
+#include "base/transit_window.h"
 #include "env/worker.h"
 #include "smr/chunk_cache.h"
 #include "smr/image_pieces.h"
@@ -29,7 +30,7 @@ inline constexpr Duration kTurn = std::chrono::milliseconds(1);
 // After a turn this long, connections and timers get a whole turn for themselves.
 inline constexpr Duration kLongTurn = std::chrono::milliseconds(10);
 
-// The chunks of a snapshot in flight, on a local network and over any distance.
+// The most chunks of a snapshot in flight, on a local network and over any distance.
 inline constexpr size_t kLocalChunks = 16;
 inline constexpr size_t kMostChunks = 128;
 
@@ -39,6 +40,7 @@ struct Kept : FrozenState {
   Status frozen;
   size_t under_way = 0;  // records
   SendWindow window{kLocalChunks, kMostChunks};
+  TransitWindow transit;
 };
 
 struct ApplyState {

@@ -1,4 +1,5 @@
 // The failover guarantees of docs/concepts/guarantees.md. All times are simulated.
+#include <cstdlib>
 #include <list>
 
 #include "scenario/loaded_world.h"
@@ -208,11 +209,16 @@ TEST_CASE("Detector: an election ends although the backlog takes many timeouts t
          "links 0.1 MB/s\nwrite 20 writers, 50000 B, 20 outstanding\n50s end\nexpect pause < 20s");
 }
 
-TEST_CASE("Detector: candidates on full links do not preempt each other after the leader's death") {
+TEST_CASE("Detector: candidates on full links do not preempt each other after the leader's death",
+          "[full-links]") {
+  const uint64_t seed = GENERATE(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12);
+  const bool always = std::set<uint64_t>{2, 3, 4, 6}.contains(seed);
+  if (!always && std::getenv("VLOG_FULL_SIZE") == nullptr) return;
+  CAPTURE(seed);
   Passes("paxos",
          "links 0.1 MB/s\nwrite 20 writers, 50000 B, 20 outstanding\n20s kill leader for 2s\n"
          "50s end\nexpect pause < 20s",
-         GENERATE(2, 3, 4, 6));
+         seed);
 }
 
 TEST_CASE("Detector: an impaired node does not keep the others from electing a leader") {

@@ -60,7 +60,8 @@ RunReport RunWithDisks(const std::function<void(loglets::Remains*)>& change) {
 }
 
 TEST_CASE("Vary: seeds differ in each aspect, and keep the mode of their file") {
-  const Scenario file = Parsed("vary all\nrun mixed\nsometimes swap to raft, 2/s\n5s end");
+  const Scenario file =
+      Parsed("vary all\nlasting 30s\nrun mixed\nsometimes swap to raft, 2/s\n5s end");
   std::map<std::string, std::set<std::string>> seen;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     const Scenario drawn = DrawnBy(file, seed);
@@ -73,6 +74,7 @@ TEST_CASE("Vary: seeds differ in each aspect, and keep the mode of their file") 
     seen["limits"].insert(scenario::Text(drawn.limits));
     seen["swaps"].insert(std::to_string(drawn.runs[0].swap_percent));
     seen["load"].insert(std::to_string(drawn.runs[0].load_percent));
+    seen["quorum"].insert(scenario::Text(drawn.lasting_disk));
     seen["power"].insert(drawn.Has<scenario::Kill>() ? "yes" : "no");
   }
   for (const char* aspect : scenario::kAspects) CHECK(seen[aspect].size() > 1);

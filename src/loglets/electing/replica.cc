@@ -18,11 +18,12 @@ constexpr size_t kFitsEveryJournal = (4 << 20) - (64 << 10);
 constexpr Duration kLinger = std::chrono::seconds(10);
 
 on_nodes::CommitWatch WatchOf(rpc::Peers& peers, const Params& params) {
-  std::vector<NodeId> voters;
+  std::vector<Replica> voters;
   for (const Member& member : params.members) {
-    if (member.votes) voters.push_back(member.replica.node);
+    if (member.votes) voters.push_back(member.replica);
   }
-  return {peers, std::move(voters), params.write_quorum};
+  return {peers, std::move(voters), params.write_quorum,
+          on_nodes::CommitWatch::Successor::kElected};
 }
 
 rpc::Message Only(Code code) {

@@ -166,6 +166,7 @@ class HostedReplica : public on_nodes::FeedSource,
   bool MustNotLead(NodeId leader) const;
   // Notes a change of the leader, and ends a leadership that is of no use.
   void JudgeLeader();
+  void WatchVoters();
   void WatchCommits();
   void ShowTo(env::Inspector& inspector, bool elected) const;
   void SettleSoon();
@@ -212,7 +213,8 @@ class HostedReplica : public on_nodes::FeedSource,
   // space.
   bool unproven_ = true;
   bool refused_ = false;
-  bool told_full_ = false;  // the core may take a member for full
+  bool told_disks_ = false;   // the core may take a disk for full or slow
+  size_t usable_voters_ = 0;  // when it last had no leader
   std::weak_ptr<on_nodes::Feed> feed_;
   Instant asked_at_;  // when it was last asked anything
 

@@ -7,13 +7,18 @@
 
 namespace vlog::loglets::electing {
 
-RoundTrip RoundTripOf(const rpc::Peers& peers, const Params& params, NodeId leader) {
-  absl::InlinedVector<NodeId, kMaxMembers> voters;
+rpc::Peers::Carriers CarriersOf(const rpc::Peers& peers, const Params& params) {
+  absl::InlinedVector<Replica, kMaxMembers> voters;
   for (const Member& member : params.members) {
-    if (member.votes) voters.push_back(member.replica.node);
+    if (member.votes) voters.push_back(member.replica);
   }
-  return peers.RoundTripAmong(
-      voters, std::max<size_t>(params.write_quorum, params.election_quorum()), leader);
+  return peers.CarriersOf(voters);
+}
+
+RoundTrip RoundTripOf(const rpc::Peers& peers, const Params& params, NodeId leader) {
+  return peers.RoundTripAmong(CarriersOf(peers, params),
+                              std::max<size_t>(params.write_quorum, params.election_quorum()),
+                              leader);
 }
 
 ReplicaClient::ReplicaClient(env::Env& env, rpc::Peers& peers, rpc::Method base, LogletId id,

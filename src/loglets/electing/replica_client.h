@@ -53,6 +53,8 @@ struct ClientTiming {
   }
 };
 
+// Among the voters.
+rpc::Peers::Carriers CarriersOf(const rpc::Peers& peers, const Params& params);
 // With the load of the leader and of a quorum of the voters.
 RoundTrip RoundTripOf(const rpc::Peers& peers, const Params& params, NodeId leader);
 

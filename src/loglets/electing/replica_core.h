@@ -183,6 +183,10 @@ class ReplicaCore {
   virtual uint64_t progress() const { return applied_end().value(); }
   // Tells a leader whether a member's node reports a full disk.
   virtual void SetFull(NodeId /*node*/, bool /*full*/) {}
+  // Tells a leader how long a write takes on a member's disk; 0 if that is usual.
+  virtual void SetWriteLatency(NodeId /*node*/, Duration /*latency*/) {}
+  // A voter that was unreachable or of no use is back, so the next election may be quicker.
+  virtual void VoterReturned() {}
   // For the simulator. Only one replica ever leads with this name, such as "term 5".
   struct Leadership {
     uint64_t term = 0;  // as Remains::term

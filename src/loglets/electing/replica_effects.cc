@@ -141,6 +141,13 @@ void HostedReplica::WatchCommits() {
   if ((stalled || left) && context_->gave_up) context_->gave_up(id_);
 }
 
+void HostedReplica::WatchVoters() {
+  const auto usable = static_cast<size_t>(
+      std::ranges::count_if(CarriersOf(context_->peers, params_),
+                            [this](NodeId node) { return context_->peers.Hears(node); }));
+  if (usable > std::exchange(usable_voters_, usable)) core_->VoterReturned();
+}
+
 void HostedReplica::JudgeLeader() {
   const NodeId leader = core_->leader();
   rpc::Detector& detector = context_->peers.health().detector();
@@ -151,10 +158,15 @@ void HostedReplica::JudgeLeader() {
   if (leads && leader != last_leader_ && !core_->seal_applied() && context_->elected)
     context_->elected(id_, last_leader_);
   if (leader != NodeId()) last_leader_ = leader;
-  if (leads && (std::exchange(told_full_, detector.disk_trouble()) || told_full_)) {
-    for (const Member& member : params_.members)
-      core_->SetFull(member.replica.node, detector.Of(member.replica.node).load.full);
+  if (leads &&
+      (std::exchange(told_disks_, detector.disk_trouble() || !detector.calm()) || told_disks_)) {
+    for (const Member& member : params_.members) {
+      const rpc::NodeLoad& load = detector.Of(member.replica.node).load;
+      core_->SetFull(member.replica.node, load.full);
+      core_->SetWriteLatency(member.replica.node, load.disk);
+    }
   }
+  if (leader == NodeId() && !core_->sealed()) WatchVoters();
   WatchCommits();
   if (MustNotLead(core_->leader())) {
     // Followers do not wait for silence, because the leader's backlog may arrive for long.

@@ -14,9 +14,9 @@ constexpr Protocol kTellsUnheard = kChecksConditions;
 
 }  // namespace
 
-CommitWatch::CommitWatch(rpc::Peers& peers, std::vector<NodeId> voters, size_t quorum,
-                         bool replaceable)
-    : peers_(peers), voters_(std::move(voters)), quorum_(quorum), replaceable_(replaceable) {}
+CommitWatch::CommitWatch(rpc::Peers& peers, std::vector<Replica> voters, size_t quorum,
+                         Successor successor)
+    : peers_(peers), voters_(std::move(voters)), quorum_(quorum), successor_(successor) {}
 
 bool CommitWatch::MayStore(NodeId node) const {
   const rpc::Detector& detector = peers_.health().detector();
@@ -29,30 +29,57 @@ bool CommitWatch::MayStore(NodeId node) const {
   });
 }
 
+bool CommitWatch::CouldCommit() const {
+  const auto may_store = [this](NodeId node) { return MayStore(node); };
+  const auto able = replaceable_ ? std::ranges::count_if(peers_.Nodes(), may_store)
+                                 : std::ranges::count_if(voters_, may_store, &Replica::node);
+  return std::cmp_greater_equal(able, quorum_);
+}
+
+bool CommitWatch::IsPrompt(NodeId node) const {
+  return MayStore(node) && peers_.health().detector().Of(node).load.disk < kStuck;
+}
+
+bool CommitWatch::HasPromptQuorum(const rpc::Peers::Carriers& carriers) const {
+  const std::vector<NodeId> pool =
+      replaceable_ ? peers_.Nodes() : std::vector<NodeId>(carriers.begin(), carriers.end());
+  size_t heard = 0;
+  size_t others = 0;
+  for (const NodeId node : pool) {
+    if (!IsPrompt(node)) continue;
+    if (peers_.Hears(node)) ++heard;
+    if (node != peers_.identity().node) ++others;
+  }
+  return std::max(heard, others) >= quorum_;
+}
+
 bool CommitWatch::Judge(Instant now) {
   next_ = now + kJudgeEvery;
-  const std::vector<NodeId> pool = replaceable_ ? peers_.Nodes() : voters_;
-  const rpc::Detector& detector = peers_.health().detector();
-  const auto is_stuck = [&detector](NodeId node) { return detector.Of(node).load.disk >= kStuck; };
-  size_t able = 0;
-  size_t prompt = 0;
-  for (const NodeId node : pool) {
-    if (!MayStore(node)) continue;
-    ++able;
-    if (!is_stuck(node)) ++prompt;
-  }
-  if (able < quorum_) {
+  if (!CouldCommit()) {
     Restart(now);
     return false;
   }
+  const rpc::Detector& detector = peers_.health().detector();
+  const NodeId self = peers_.identity().node;
+  const rpc::Peers::Carriers carriers = peers_.CarriersOf(voters_);
+  const bool prompt = HasPromptQuorum(carriers);
   // The load also covers bytes that still move on a link. Its peak holds, because the write that
   // follows them takes time too.
-  std::vector<NodeId> working = voters_;
+  std::vector<NodeId> working(carriers.begin(), carriers.end());
   const size_t hung = std::erase_if(working, [&](NodeId node) {
-    return detector.Of(node).load.hung > Duration(0) || (prompt >= quorum_ && is_stuck(node));
+    const rpc::NodeLoad& load = detector.Of(node).load;
+    if (prompt) return load.hung > Duration(0) || load.disk >= kStuck;
+    // An elected successor would need that follower too, whose disk may have just become slow.
+    return load.hung > Duration(0) && (node == self || successor_ != Successor::kElected);
   });
   if (std::exchange(hung_, hung) != hung) allowance_ = Duration(0);
-  const RoundTrip trip = peers_.RoundTripAmong(working, quorum_, peers_.identity().node);
+  // If the fastest quorum were of use to a sound leader, it would have committed by now. So the
+  // slowest member that it hears sets the wait.
+  const auto heard = static_cast<size_t>(
+      std::ranges::count_if(working, [this](NodeId node) { return peers_.Hears(node); }));
+  const bool sound = !replaceable_ && (self == NodeId() || IsPrompt(self));
+  const RoundTrip trip =
+      peers_.RoundTripAmong(working, sound ? std::max(heard, quorum_) : quorum_, self);
   allowance_ = std::max(allowance_, trip.Needed().Handover(Duration(0)));
   GrowingBound& bound = peers_.give_up_bound();
   if (now < since_ + bound.Of(kShortestWait, since_) + allowance_) return false;

@@ -19,9 +19,12 @@ class CommitWatch {
   // On idle local links, and unless a leader of this process has given up lately.
   static constexpr Duration kShortestWait = std::chrono::seconds(2);
 
-  // `replaceable`: a successor can take other nodes for those that cannot store, as on `isr`.
-  CommitWatch(rpc::Peers& peers, std::vector<NodeId> voters, size_t quorum,
-              bool replaceable = false);
+  enum class Successor : uint8_t {
+    kElected,   // has the same members
+    kSealing,   // needs these members for a seal, and may then take other nodes
+    kAnyNodes,  // can take other nodes for those that cannot store, as on `isr`
+  };
+  CommitWatch(rpc::Peers& peers, std::vector<Replica> voters, size_t quorum, Successor successor);
 
   // Called after every event. `progress` changes when a quorum has stored something. True: the
   // leader must give up now.
@@ -43,13 +46,19 @@ class CommitWatch {
     allowance_ = Duration(0);
   }
   bool Judge(Instant now);
+  // Whether enough nodes may store records that a successor could do better.
+  [[nodiscard]] bool CouldCommit() const;
+  // Whether a quorum, with this leader or without it, can do without the slow disks.
+  [[nodiscard]] bool HasPromptQuorum(const rpc::Peers::Carriers& carriers) const;
+  [[nodiscard]] bool IsPrompt(NodeId node) const;
   // False if its disk is full or hangs, or if neither this process nor any of its peers hears it.
   [[nodiscard]] bool MayStore(NodeId node) const;
 
   rpc::Peers& peers_;
-  const std::vector<NodeId> voters_;
+  const std::vector<Replica> voters_;
   const size_t quorum_;
-  const bool replaceable_;
+  const Successor successor_;
+  const bool replaceable_ = successor_ == Successor::kAnyNodes;
   uint64_t progress_ = 0;
   Instant since_;
   Instant next_ = Instant::Max();

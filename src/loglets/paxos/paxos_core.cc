@@ -56,7 +56,9 @@ void PaxosCore::Step(size_t from, Request request, ReplyAddress to, Instant now)
     NoteBallot(accept.ballot);
     for (const BallotRun& run : accept.chosen) NoteChosen(run.to);
     bool admitted = acceptor_.Step(accept, to);
-    if (!own && admitted) election_.HeardLeader(accept.ballot, accept.rest, now);
+    if (own || !admitted) return;
+    election_.HeardLeader(accept.ballot, accept.rest, now);
+    proposer_.ResetBackoff();
   };
   auto on_fetch = [&](const Fetch& fetch) {
     VLOG_CHECK(!own, "a replica does not lag behind itself");
@@ -137,7 +139,7 @@ void PaxosCore::Put(size_t to, Request request, Duration patience, Call call) {
 void PaxosCore::Tick(Instant now) {
   bool idle = proposer_.state() == ProposerCore::State::kIdle;
   if (election_.due(now)) {
-    if (idle) {
+    if (idle && !log_.writes_promise()) {
       BeginProbe(now);
     } else {
       election_.Rearm(now, proposer_.RestAt(now));

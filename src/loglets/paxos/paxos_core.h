@@ -83,6 +83,9 @@ class PaxosCore {
   void Refused(Ticket ticket, Instant now);
   void Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries, Instant now);
 
+  void SetWriteLatency(NodeId node, Duration latency) { proposer_.SetWriteLatency(node, latency); }
+  void VoterReturned() { proposer_.ResetBackoff(); }
+
   // --- Views ---
   const Group& group() const { return group_; }
   const ReplicaLog& log() const { return log_; }

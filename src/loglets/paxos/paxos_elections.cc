@@ -53,7 +53,8 @@ void PaxosCore::Abdicate(Instant now) {
 void PaxosCore::BeginBallot(Instant now) {
   election_.Rearm(now);
   bool busy = proposer_.state() != ProposerCore::State::kIdle;
-  if (busy || !log_.contradiction().empty()) return;
+  // A new ballot would only queue another write behind the promise.
+  if (busy || log_.writes_promise() || !log_.contradiction().empty()) return;
   Ballot ballot = ballots_.Next(std::max(highest_seen_, log_.promised()));
   NoteBallot(ballot);
   proposer_.Begin(ballot, now);

@@ -36,6 +36,10 @@ class PaxosReplica final : public electing::ReplicaCore {
   void Campaign(bool at_once, Instant now) override { core_.Campaign(at_once, now); }
   void NodeGone(NodeId node, Instant now) override { core_.NodeGone(node, now); }
   void Abdicate(Instant now) override { core_.Abdicate(now); }
+  void SetWriteLatency(NodeId node, Duration latency) override {
+    core_.SetWriteLatency(node, latency);
+  }
+  void VoterReturned() override { core_.VoterReturned(); }
   uint64_t progress() const override { return core_.proposer().progress(); }
   void Persisted(Ticket ticket, Instant now) override { core_.Persisted(ticket, now); }
   void Refused(Ticket ticket, Instant now) override { core_.Refused(ticket, now); }

@@ -7,7 +7,8 @@
 
 namespace vlog::loglets::paxos {
 
-Instant PeerFlow::RoomAt(Duration distance) const {
+Instant PeerFlow::RoomAt(Duration distance, Slot chosen) const {
+  if (next_ < chosen && !transit_.HasRoom(requests_, bytes_)) return Instant::Max();
   if ((bytes_ >= options_.window_bytes && requests_ > 0) || helping_ || Stalled())
     return Instant::Max();
   return std::max(retry_at_, window_.OpensAt(requests_, distance));
@@ -41,6 +42,7 @@ std::optional<PeerFlow::Sent> PeerFlow::OnReply(uint64_t tag, Instant now) {
 void PeerFlow::Rewind(const Sent& sent, Instant now) {
   // Tail checks skip the pause of a member with a full disk, but only while it grants their beats.
   if (sent.beat) full_ = false;
+  if (!sent.beat) transit_ = TransitWindow();
   // What fails together counts once.
   if (now >= retry_at_) {
     failures_ = std::min(failures_ + 1, kMostFailures);

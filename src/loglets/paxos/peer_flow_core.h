@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 
+#include "base/transit_window.h"
 #include "loglets/on_nodes/notice_window.h"
 #include "loglets/paxos/messages.h"
 #include "loglets/paxos/options.h"
@@ -34,7 +35,8 @@ class PeerFlow {
       : options_(options), next_(next), last_heard_(now) {}
 
   // --- What may be sent ---
-  Instant RoomAt(Duration distance) const;
+  // A member that lags behind `chosen` must not fill a link that the others need for new entries.
+  Instant RoomAt(Duration distance, Slot chosen) const;
   Instant BeatRoomAt(Duration distance) const {
     return beats_.OpensAt(in_flight_.size() - requests_, distance);
   }
@@ -54,6 +56,11 @@ class PeerFlow {
   // `reply` to `sent`: takes what the member reports. It lacks what it was told is chosen: the flow
   // goes back there.
   void OnReport(const Sent& sent, const AcceptReply& reply);
+
+  void OnStored(const Sent& sent, Duration distance, Instant now) {
+    if (!sent.beat) transit_.Arrived(sent.bytes, distance, write_latency_, now);
+  }
+  void SetWriteLatency(Duration latency) { write_latency_ = latency; }
 
   // The loglet's rest is over. The member was hardly asked: only silence from now on means
   // anything.
@@ -88,6 +95,8 @@ class PeerFlow {
 
   PaxosOptions options_;
   SendWindow window_{options_.window};
+  TransitWindow transit_;
+  Duration write_latency_{0};
   Slot next_;
   ChosenPoint reported_;
   bool sealed_ = false;

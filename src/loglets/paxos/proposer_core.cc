@@ -234,7 +234,7 @@ void ProposerCore::OnReply(size_t member, uint64_t tag, const StatusOr<Reply>& r
 void ProposerCore::Pump(Instant now) {
   if (state_ == State::kPreparing) PumpPhase1(now);
   if (state_ == State::kPreparing && now >= GiveUpAt()) {
-    ballot_bound_.Expired(progress_at_, now);
+    if (AwaitsQuorum()) backoff_.TooLate();
     Resign();
   }
   if (state_ != State::kLeading) return;

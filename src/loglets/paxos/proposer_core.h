@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "base/backoff.h"
+#include "loglets/electing/election_backoff.h"
 #include "loglets/paxos/learner_core.h"
 #include "loglets/paxos/peer_flow_core.h"
 #include "loglets/paxos/phase1_core.h"
@@ -64,6 +65,8 @@ class ProposerCore {
   void Begin(const Ballot& ballot, Instant now);
   // This ballot cannot win, or is suspected to have lost.
   void Resign();
+  void ResetBackoff() { backoff_.Reset(); }
+  void SetWriteLatency(NodeId node, Duration latency);
 
   // --- Clients, as ReplicaCore says ---
   void Append(Batch batch, electing::Token token, Instant now);
@@ -131,6 +134,7 @@ class ProposerCore {
   void PumpPhase1(Instant now);
   void AskForTime(Instant now);
   Instant GiveUpAt() const;
+  bool AwaitsQuorum() const;
   void Lead(Instant now);
   // Phase 2; in proposer_flows.cc.
   void OnAccepted(size_t member, uint64_t tag, const StatusOr<Reply>& reply, Instant now);
@@ -178,7 +182,7 @@ class ProposerCore {
   std::bitset<64> receiving_;  // members that owe a page, and have not failed since progress_at_
   Instant replied_at_;         // when one of them last replied to anything
   Instant ask_for_time_at_;
-  GrowingBound ballot_bound_;
+  electing::ElectionBackoff backoff_;
   std::deque<Queued> queued_;
 
   // kLeading.

@@ -25,11 +25,18 @@ void ProposerCore::OnAccepted(size_t member, uint64_t tag, const StatusOr<Reply>
     if (accepted->full && member == group_.self) full_until_ = now + options_.heartbeat * 4;
     return flow.Rewind(*sent, now);
   }
+  flow.OnStored(*sent, options_.distance, now);
   bool votes = group_.members[member].votes && accepted->standing.votes;
   if (votes && proposals_.Vote(sent->from, sent->to, member, group_.quorums().write)) {
     chosen_at_ = now;
   }
   AnswerChecks();
+}
+
+void ProposerCore::SetWriteLatency(NodeId node, Duration latency) {
+  for (size_t member = 0; member < flows_.size(); ++member) {
+    if (group_.members[member].replica.node == node) flows_[member].SetWriteLatency(latency);
+  }
 }
 
 void ProposerCore::OnHelp(size_t member, LearnerCore::Help help, Instant now) {
@@ -53,7 +60,8 @@ bool ProposerCore::SendEntries(size_t member, Instant now) {
   bool own = member == group_.self;
   if (flow.next() >= proposals_.next()) return false;
   // This node's own replica holds the same bytes anyway: no window.
-  if (now < RetryAt(member) || (!own && now < flow.RoomAt(options_.distance))) return false;
+  if (now < RetryAt(member) || (!own && now < flow.RoomAt(options_.distance, log_.chosen().slot)))
+    return false;
   std::vector<SlotEntry> entries;
   size_t bytes = 0;
   for (Slot slot = flow.next(); slot < proposals_.next(); slot += 1) {
@@ -127,7 +135,7 @@ Instant ProposerCore::FlowDue(size_t member, Instant now) const {
   bool beats = member != group_.self && !Retired(member, now);
   if (beats) at = BeatAt(member);
   if (flow.next() < proposals_.next() && now < RetryAt(member)) at = std::min(at, RetryAt(member));
-  const Instant room = flow.RoomAt(options_.distance);
+  const Instant room = flow.RoomAt(options_.distance, log_.chosen().slot);
   if (flow.next() < proposals_.next() && now < room) at = std::min(at, room);
   return at;
 }

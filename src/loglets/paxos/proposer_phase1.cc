@@ -22,7 +22,17 @@ void ProposerCore::Begin(const Ballot& ballot, Instant now) {
 // A transfer is not limited here, because its call fails once it stops moving.
 Instant ProposerCore::GiveUpAt() const {
   if (receiving() || fetch_) return Instant::Max();
-  return progress_at_ + ballot_bound_.Of(options_.prepare_bound, progress_at_);
+  return progress_at_ + backoff_.Of(options_.prepare_bound);
+}
+
+// Whether the voters that have promised, and those that still may, are a quorum.
+bool ProposerCore::AwaitsQuorum() const {
+  size_t voters = 0;
+  for (size_t member = 0; member < group_.members.size(); ++member) {
+    const bool failed = asked_at_[member] != Instant::Max() && phase1_->NextPage(member);
+    voters += group_.members[member].votes && !failed ? 1 : 0;
+  }
+  return voters >= group_.quorums().read;
 }
 
 void ProposerCore::PumpPhase1(Instant now) {
@@ -33,7 +43,7 @@ void ProposerCore::PumpPhase1(Instant now) {
     if (!page) continue;
     receiving_[member] = !page->brief && member != group_.self && asked_at_[member] <= progress_at_;
     asked_at_[member] = Instant::Max();
-    output_.sends.push_back({member, next_tag_++, *page, options_.patience});
+    output_.sends.push_back({member, next_tag_++, *page, backoff_.Of(options_.patience)});
   }
   if (!phase1_->complete()) return AskForTime(now);
   receiving_.reset();
@@ -88,6 +98,7 @@ void ProposerCore::OnFetched(const StatusOr<Reply>& reply, Instant now) {
 
 void ProposerCore::Lead(Instant now) {
   state_ = State::kLeading;
+  backoff_.Reset();
   first_slot_ = log_.chosen().slot;
   proposals_.Begin(first_slot_);
   for (SlotEntry& entry : phase1_->Recovered(first_slot_)) {

@@ -51,6 +51,8 @@ class ReplicaLog {
   // Nothing below `ballot` is promised or accepted any more. REQUIRES: ballot >= promised().
   // Durable once the ticket is settled; none: it is already.
   std::optional<Ticket> Promise(const Ballot& ballot);
+  // The promise is not durable, and something is on its way to the disk that may make it so.
+  bool writes_promise() const { return promised_durably_ < promised_ && !in_flight_.empty(); }
   bool PromisedDurably(const Ballot& ballot) const { return promised_durably_ >= ballot; }
   // Takes a command that a leader proposed, or that is chosen. Below chosen(), or held with this
   // ballot or a higher one: nothing is written. kResourceExhausted: the disk is refusing.

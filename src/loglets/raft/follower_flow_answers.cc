@@ -37,7 +37,10 @@ void FollowerFlow::OnReply(CallId call, const AppendReply& reply, const RaftLog&
   borne_.Agreed(reply.rest);
   sealed_ = sealed_ || reply.sealed;
   if (reply.code == Code::kOk) {
-    if (sent->entries) refusals_ = 0;
+    if (sent->entries) {
+      refusals_ = 0;
+      transit_.Arrived(sent->bytes, options_.distance, write_latency_, now);
+    }
     OnAgreed(*sent, reply, log);
   } else if (reply.code == Code::kNo) {
     OnConflict(*sent, reply, log, now);
@@ -93,6 +96,7 @@ void FollowerFlow::OnError(CallId call, bool lost, Instant now) {
 // What was sent did not arrive, or was not taken: again, later.
 void FollowerFlow::Retreat(const InFlight& sent, Instant at) {
   not_before_ = at;
+  transit_ = TransitWindow();
   if (waiting_for_ || state_ == State::kLost) return;
   bool probe = sent.what == What::kProbe;
   if (state_ == State::kStream) state_ = State::kProbe;

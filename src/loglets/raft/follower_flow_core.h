@@ -21,6 +21,7 @@
 
 #include "base/send_window.h"
 #include "base/time.h"
+#include "base/transit_window.h"
 #include "loglets/electing/rest_core.h"
 #include "loglets/on_nodes/flow_limits.h"
 #include "loglets/on_nodes/notice_window.h"
@@ -101,6 +102,8 @@ class FollowerFlow {
   // Its disk refused the last entries.
   bool full() const { return refusals_ > 0; }
   void SetReportedFull(bool full) { reported_full_ = full; }
+  void SetWriteLatency(Duration latency) { write_latency_ = latency; }
+  void SetDistance(Duration distance) { options_.distance = distance; }
   // And its node says that the disk is still full.
   bool stays_full() const { return full() && reported_full_; }
   // What it needs cannot be read back here: somebody else should lead.
@@ -136,6 +139,9 @@ class FollowerFlow {
   // When more entries may be sent. What waits for room is not due: a clock that is always
   // late would leave no time for the answers.
   Instant RoomAt(const Leader& leader) const {
+    // A follower that lags must not fill a link that the others need for new entries.
+    if (next_ <= leader.log.commit() && !transit_.HasRoom(with_entries_, bytes_))
+      return Instant::Max();
     return bytes_ < options_.window_bytes && !load_ && (!full() || with_entries_ == 0)
                ? window_.OpensAt(with_entries_, leader.distance)
                : Instant::Max();
@@ -149,6 +155,8 @@ class FollowerFlow {
 
   FlowOptions options_;
   SendWindow window_{options_.window};
+  TransitWindow transit_;
+  Duration write_latency_{0};
   on_nodes::NoticeWindow beats_{options_.most_heartbeats};
   State state_ = State::kProbe;
   Index match_;

@@ -54,9 +54,17 @@ void RaftCore::Tick(Instant now) {
     return IsStuck() ? StandAside(options_.longest_aside(), now) : StepDown(now);
   }
   if (now < election_at_) return;
-  // A split vote ends with all answers in, and needs no more time.
-  bool slow = !log_.hard_durable() || votes_.count() + asked_.size() >= majority();
-  if (role_ == Role::kCandidate && slow) vote_bound_.Expired(now, now);
+  // A new term would only queue another write behind this one.
+  if (log_.hard_on_its_way()) {
+    awaits_own_vote_ = true;
+    hurries_ = 0;
+    return ResetElection(now);
+  }
+  // A split vote ends with all answers in, and needs no more time. The pre-vote has shown that a
+  // majority is reachable.
+  const bool late =
+      std::exchange(awaits_own_vote_, false) || votes_.count() + asked_.size() >= majority();
+  if (role_ == Role::kCandidate && late) backoff_.TooLate();
   BeginPreVote(now);
 }
 
@@ -72,9 +80,18 @@ Instant RaftCore::next_tick() const {
 void RaftCore::SetRoundTrip(RoundTrip trip) {
   options_ = local_options_.Stretched(trip);
   aside_until_ = std::min(aside_until_, now_ + options_.longest_aside());
+  CapElection();
+}
+
+void RaftCore::VoterReturned() {
+  backoff_.Reset();
+  CapElection();
+}
+
+void RaftCore::CapElection() {
   if (election_at_ == Instant::Max()) return;
   Instant latest =
-      std::max(now_ + vote_bound_.Of(options_.election_max, now_), aside_until_) + leader_rests_;
+      std::max(now_ + backoff_.Of(options_.election_max), aside_until_) + leader_rests_;
   election_at_ = std::min(election_at_, latest);
 }
 
@@ -184,6 +201,7 @@ void RaftCore::OnReply(CallId call, const StatusOr<ReplyMessage>& reply, Instant
     } else if (answer->term > term()) {
       AdoptTerm(answer->term, now);
     } else {
+      flow.SetDistance(options_.flow.distance);
       flow.OnReply(call, *answer, log_, now);
       ConfirmRounds();
     }
@@ -209,6 +227,11 @@ void RaftCore::Answered(Token token, StatusOr<Offset> result) {
 void RaftCore::Persisted(Ticket ticket, Instant now) {
   Start(now);
   log_.Persisted(ticket);
+  // The election that this vote belongs to gets its time from now on.
+  if (awaits_own_vote_ && role_ == Role::kFollower && log_.hard_durable()) {
+    awaits_own_vote_ = false;
+    ResetElection(now);
+  }
   if (disk_behind_since_) disk_behind_since_ = now;
   if (auto trim = trims_.find(ticket); trim != trims_.end()) {
     Answered(trim->second, log_.durable_trim());
@@ -251,6 +274,12 @@ void RaftCore::Abdicate(Instant now) {
 void RaftCore::SetFull(NodeId node, bool full) {
   for (auto& [replica, flow] : flows_) {
     if (replica.node == node) flow.SetReportedFull(full);
+  }
+}
+
+void RaftCore::SetWriteLatency(NodeId node, Duration latency) {
+  for (auto& [replica, flow] : flows_) {
+    if (replica.node == node) flow.SetWriteLatency(latency);
   }
 }
 

@@ -36,9 +36,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/backoff.h"
 #include "base/time.h"
 #include "consensus/quorum.h"
+#include "loglets/electing/election_backoff.h"
 #include "loglets/raft/follower_flow_core.h"
 #include "loglets/raft/options.h"
 #include "loglets/raft/read_rounds_core.h"
@@ -98,6 +98,8 @@ class RaftCore {
   void NodeGone(NodeId node, Instant now);
   void Abdicate(Instant now);
   void SetFull(NodeId node, bool full);
+  void SetWriteLatency(NodeId node, Duration latency);
+  void VoterReturned();
   void Persisted(Ticket ticket, Instant now);
   void Refused(Ticket ticket, Instant now);
   void Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries, Instant now);
@@ -138,6 +140,7 @@ class RaftCore {
   Status CheckReach(const RequestMessage& request) const;
   Status CheckReach(const ReplyMessage& reply) const;
   void ResetElection(Instant now);
+  void CapElection();
   std::optional<Code> Refusal(const Replica& from, DiskId disk) const;
   void SendTo(const Replica& to, RequestMessage message, Duration patience, CallId call);
   void Tell(ReplyTo to, ReplyMessage message);
@@ -188,7 +191,8 @@ class RaftCore {
   RaftConfig config_;
   const RaftOptions local_options_;
   RaftOptions options_ = local_options_;
-  GrowingBound vote_bound_;  // of a candidate
+  electing::ElectionBackoff backoff_;  // of a candidate
+  bool awaits_own_vote_ = false;       // its timer has expired while that was being written
   Random random_;
   RaftLog log_;
   Role role_ = Role::kFollower;

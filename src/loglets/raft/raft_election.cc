@@ -13,7 +13,8 @@ constexpr int kHurries = 5;
 void RaftCore::Campaign(bool at_once, Instant now) {
   Start(now);
   if (role_ == Role::kLeader || sealed() || log_.state().impaired()) return;
-  if (at_once && role_ == Role::kFollower && leader_ == NodeId() && now >= aside_until_) {
+  if (at_once && role_ == Role::kFollower && leader_ == NodeId() && now >= aside_until_ &&
+      !log_.hard_on_its_way()) {
     // In the first term of all there is nobody to disturb.
     if (term() == Term()) {
       BeginElection(now);
@@ -70,7 +71,7 @@ void RaftCore::BeginPreVote(Instant now) {
 void RaftCore::BeginElection(Instant now) {
   hurries_ = 0;
   ResetElection(now);
-  if (election_at_ != Instant::Max()) election_at_ = now + vote_bound_.Of(election_at_ - now, now);
+  if (election_at_ != Instant::Max()) election_at_ = now + backoff_.Of(election_at_ - now);
   role_ = Role::kCandidate;
   leader_ = NodeId();
   votes_.Clear();
@@ -89,7 +90,7 @@ void RaftCore::AskForVotes(bool pre) {
     if (voter == config_.self) continue;
     CallId call = next_call_++;
     asked_[call] = {voter, term(), pre};
-    SendTo(voter, request, vote_bound_.Of(options_.vote_patience, now_), call);
+    SendTo(voter, request, backoff_.Of(options_.vote_patience), call);
   }
 }
 
@@ -111,6 +112,8 @@ void RaftCore::CountVotes(Instant now) {
 
 void RaftCore::BecomeLeader(Instant now) {
   role_ = Role::kLeader;
+  backoff_.Reset();
+  awaits_own_vote_ = false;
   leader_ = config_.self.node;
   leader_since_ = used_at_ = now;
   election_at_ = Instant::Max();

@@ -36,6 +36,7 @@ bool RaftCore::FollowLeader(const Replica& from, DiskId disk, Term term, ReplyTo
   heard_leader_at_ = now;
   leader_rests_ = Duration(0);
   hurries_ = 0;
+  backoff_.Reset();
   ResetElection(now);
   return true;
 }

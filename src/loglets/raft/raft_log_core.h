@@ -71,6 +71,7 @@ class RaftLog {
   Offset committed_end() const { return state_.log().EndAt(commit_); }
   // No hard state is on its way, and none was refused.
   bool hard_durable() const { return hard_durable_; }
+  bool hard_on_its_way() const;
   bool may_write() const { return !refusing_ && !refused_move_; }
   // This disk alone shows that SEAL is decided, and all before it.
   bool seal_proven() const { return seal_proven_; }
@@ -115,7 +116,6 @@ class RaftLog {
   InFlight TakeInFlight(Ticket ticket);
   std::optional<Index> CutRefused(const InFlight& refused, std::optional<Index> before);
   bool data_on_its_way() const;
-  bool hard_on_its_way() const;
   void ForgetFrom(Index index);
   void Apply() { state_.ApplyTo(std::min(commit_, durable_)); }
   void EvictCache();

@@ -44,6 +44,10 @@ class RaftReplica final : public ReplicaCore {
   void NodeGone(NodeId node, Instant now) override { core_.NodeGone(node, now); }
   void Abdicate(Instant now) override { core_.Abdicate(now); }
   void SetFull(NodeId node, bool full) override { core_.SetFull(node, full); }
+  void SetWriteLatency(NodeId node, Duration latency) override {
+    core_.SetWriteLatency(node, latency);
+  }
+  void VoterReturned() override { core_.VoterReturned(); }
   uint64_t progress() const override { return core_.progress(); }
   void Persisted(Ticket ticket, Instant now) override { core_.Persisted(ticket, now); }
   void Refused(Ticket ticket, Instant now) override { core_.Refused(ticket, now); }

@@ -16,11 +16,10 @@ namespace {
 constexpr HandOverToken kOwnWish = 0;
 
 on_nodes::CommitWatch WatchOf(rpc::Peers& peers, const Params& params) {
-  std::vector<NodeId> nodes;
-  nodes.reserve(params.replica_count());
-  for (const Replica& replica : params.replicas) nodes.push_back(replica.node);
+  using Successor = on_nodes::CommitWatch::Successor;
   const bool in_sync = params.min_in_sync > 0;
-  return {peers, std::move(nodes), in_sync ? params.min_in_sync : params.write_quorum, in_sync};
+  return {peers, params.replicas, in_sync ? params.min_in_sync : params.write_quorum,
+          in_sync ? Successor::kAnyNodes : Successor::kSealing};
 }
 
 }  // namespace

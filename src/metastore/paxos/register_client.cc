@@ -88,6 +88,7 @@ void RunningOperation::Pump() {
 // acceptor that lacks what this needs answers that it is behind, and gets everything.
 void RunningOperation::Send(RegisterOutgoing outgoing) {
   Replica to = outgoing.to;
+  context_->peers.NoteVoter(to);
   VoteCall vote{context_->cluster, std::move(outgoing.request), context_->for_clients};
   RegisterRequest& request = vote.request;
   std::shared_ptr<const rpc::Peer> peer = context_->peers.Beside(to.node)->peer();

@@ -50,7 +50,7 @@ void Experiment::Outlast() {
   };
   operators_->Stop();
   for (int draws = 0; draws < kMostDraws; ++draws) {
-    const LastingFaults lasting(scenario_, RolesNow().leader, random);
+    const LastingFaults lasting(scenario_, RolesNow().leader, random, draws < kMostDraws / 2);
     if (!CanServeUnder(lasting)) continue;
     faults_.Heal();
     const WallTime healed_at = nodes_.env(1).WallNow();

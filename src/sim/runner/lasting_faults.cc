@@ -5,8 +5,10 @@
 namespace vlog::testing {
 
 LastingFaults::LastingFaults(const scenario::Scenario& scenario, uint64_t leader,
-                             env::RandomStream& random) {
-  const uint64_t count = 1 + random.Below((scenario.nodes - 1) / 2);
+                             env::RandomStream& random, bool largest) {
+  const bool slow = scenario.lasting_disk > Duration(0);
+  const uint64_t most = (scenario.nodes - 1) / 2;
+  const uint64_t count = slow && largest ? most : 1 + random.Below(most);
   if (leader != 0 && random.Chance(0.3)) minority_.emplace(leader);
   while (minority_.size() < count) minority_.emplace(1 + random.Below(scenario.nodes));
   for (uint64_t node = 1; node <= scenario.nodes; ++node) {
@@ -15,6 +17,13 @@ LastingFaults::LastingFaults(const scenario::Scenario& scenario, uint64_t leader
   for (const NodeId node : minority_) {
     Draw(node, random);
     if (random.Chance(0.3)) Draw(node, random);
+  }
+  if (slow) {
+    events_.emplace_back(
+        scenario::Disk{majority_[random.Below(majority_.size())],
+                       scenario::Disk::State::kSlow,
+                       {},
+                       scenario::Span{scenario.lasting_disk, scenario.lasting_disk}});
   }
   for (const scenario::Event& event : events_) {
     const auto* disk = std::get_if<scenario::Disk>(&event);

@@ -15,7 +15,9 @@ namespace vlog::testing {
 class LastingFaults {
  public:
   // `leader` is likelier than the others to be among the minority; 0: there is none.
-  LastingFaults(const scenario::Scenario& scenario, uint64_t leader, env::RandomStream& random);
+  // With a slow quorum, `largest` asks for the largest minority, which not all logs can do without.
+  LastingFaults(const scenario::Scenario& scenario, uint64_t leader, env::RandomStream& random,
+                bool largest);
 
   // None of them ends by itself.
   [[nodiscard]] const std::vector<scenario::Event>& events() const { return events_; }

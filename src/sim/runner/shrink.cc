@@ -99,7 +99,7 @@ class Shrinker {
       attempt([&](Scenario& s) { s.runs.erase(s.runs.begin() + static_cast<ptrdiff_t>(i)); });
     attempt([&](Scenario& s) { s.logs = (s.logs + 1) / 2; });
     attempt([&](Scenario& s) { s.resting = usual.resting; });
-    attempt([&](Scenario& s) { s.lasting = s.resting = usual.lasting; });
+    attempt([&](Scenario& s) { s.lasting = s.resting = s.lasting_disk = usual.lasting; });
     attempt([&](Scenario& s) { s.cpu = usual.cpu; });
     attempt([&](Scenario& s) { s.certificates = usual.certificates; });
     attempt([&](Scenario& s) { s.archive_every = usual.archive_every; });

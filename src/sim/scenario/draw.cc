@@ -89,6 +89,21 @@ void Vary(uint64_t seed, Scenario* scenario, std::vector<size_t>* kept) {
     if (aspects.contains(Aspect::kLoad) && HasRates(run))
       run.load_percent = std::max(run.load_percent * load / 100, 1U);
   }
+  AspectDice quorum(seed, Aspect::kQuorum);
+  if (aspects.contains(Aspect::kQuorum) && scenario->lasting > Duration(0) &&
+      scenario->lasting_disk == Duration(0) && quorum.OneOf({true, false, false, false, false})) {
+    // A failover takes dozens of disk operations, and repairs would take hours.
+    constexpr int kOperations = 150;
+    scenario->lasting_disk = milliseconds(quorum.OneOf({100, 300, 1000, 2000}));
+    scenario->lasting += kOperations * scenario->lasting_disk;
+    scenario->resting = Duration(0);
+    // The load must be one that such a disk can carry.
+    scenario->limits.window = scenario->limits.request_bytes = 0;
+    if (auto* rate = std::get_if<Rate>(&scenario->write.load)) {
+      const auto most = static_cast<uint64_t>(std::chrono::seconds(500) / scenario->lasting_disk);
+      rate->a_second.thousandths = std::min(rate->a_second.thousandths, most);
+    }
+  }
   const auto power_failures = AspectDice(seed, Aspect::kPower).OneOf<uint64_t>({0, 0, 200, 500});
   if (aspects.contains(Aspect::kPower) && power_failures > 0 &&
       scenario->target != Target::kLoglet) {

@@ -160,7 +160,12 @@ std::string Print(const Scenario& scenario, Settings shown) {
     setting("archive", "every " + Text(scenario.archive_every), false);
   if (scenario.rehome_after != usual.rehome_after)
     setting("rehome", "after " + Text(scenario.rehome_after), false);
-  if (scenario.lasting != usual.lasting) setting("lasting", Text(scenario.lasting), false);
+  if (scenario.lasting != usual.lasting)
+    setting(
+        "lasting",
+        Text(scenario.lasting) +
+            (scenario.lasting_disk > Duration(0) ? ", slow by " + Text(scenario.lasting_disk) : ""),
+        false);
   if (scenario.resting != usual.resting) setting("resting", Text(scenario.resting), false);
   if (scenario.draw != usual.draw) setting("draw", Text(scenario.draw) + " %", false);
   if (scenario.read_percent != usual.read_percent)

@@ -214,6 +214,7 @@ struct Scenario {
   Mode mode = Mode::kInferred;
   std::set<Aspect> vary = {};
   ProtocolLimits limits = {};  // `limits timeouts 50 %, window 2`
+  Duration lasting_disk{0};    // `lasting 3min, slow by 1s`: the only quorum has such a disk
 
   // Whether it is about performance. Its journal files and batches then have their real sizes, and
   // no checker sends requests of its own.

@@ -52,6 +52,11 @@ void ScenarioReader::ReadSetting(std::string_view setting, LineReader& in) {
   if (setting == "logs")
     scenario_.logs = static_cast<uint32_t>(ReadWhole(in, {1, 20'000, "1 to 20000 logs"}));
   if (setting == "lasting") scenario_.lasting = ReadTime(in, std::chrono::seconds(3));
+  if (setting == "lasting" && in.Accept(",")) {
+    in.Expect("slow");
+    in.Expect("by");
+    scenario_.lasting_disk = ReadTime(in, std::chrono::milliseconds(1));
+  }
   if (setting == "resting") scenario_.resting = ReadTime(in, std::chrono::minutes(1));
   if (setting == "cpu") scenario_.cpu = ReadTime(in);
   if (setting == "target") scenario_.target = ReadTarget(in);

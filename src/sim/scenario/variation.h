@@ -13,9 +13,9 @@ namespace vlog::scenario {
 enum class Mode : uint8_t { kInferred, kChecking, kMeasuring };
 
 // `vary disks limits`: what each seed draws; see Drawn().
-enum class Aspect : uint8_t { kDisks, kDelay, kLimits, kSwaps, kPower, kLoad };
-inline constexpr std::array<const char*, 6> kAspects = {"disks", "delay", "limits",
-                                                        "swaps", "power", "load"};
+enum class Aspect : uint8_t { kDisks, kDelay, kLimits, kSwaps, kPower, kLoad, kQuorum };
+inline constexpr std::array<const char*, 7> kAspects = {"disks", "delay", "limits", "swaps",
+                                                        "power", "load",  "quorum"};
 
 }  // namespace vlog::scenario
 

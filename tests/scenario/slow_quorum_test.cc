@@ -1,0 +1,70 @@
+// Waits and windows follow the members that a log needs. All times are simulated.
+#include "base/transit_window.h"
+#include "loglets/electing/election_backoff.h"
+#include "scenario/loaded_world.h"
+
+namespace vlog::testing::slow_quorum_test {
+namespace {
+
+using loaded::Passes;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+TEST_CASE("Slow quorum: a member that is of no use to the leader does not shorten its wait") {
+  const std::string kind = GENERATE("sequencer", "ledger", "striped", "raft", "paxos");
+  const std::string fault = GENERATE("cut 1 | 3", "disk 3 wiped");
+  Passes(kind, "write 2 writers, 100 B, 1/s\n2s " + fault +
+                   "\n3s disk 2 slow by 1s\nwarmup 10s\n200s end\nexpect pause < 45s");
+}
+
+TEST_CASE("Slow quorum: a failover ends although each disk operation of a voter takes 2 s") {
+  const std::string kind = GENERATE("sequencer", "ledger", "isr", "striped", "raft", "paxos");
+  const std::string fault = GENERATE("cut 1 | 3", "disk 3 wiped");
+  Passes(kind, "write 2 writers, 100 B, 1/s\n2s " + fault +
+                   "\n3s disk 2 slow by 2s\n60s restart 1\nwarmup 10s\n500s end\n"
+                   "expect pause < 240s");
+}
+
+TEST_CASE("Slow quorum: a leader gives up if the others have a quorum without the bad disk") {
+  const std::string kind = GENERATE("sequencer", "raft", "paxos");
+  const std::string faults =
+      GENERATE("2s disk 2 slow by 2s\n20s cut 1 | 4 5", "2s cut 1 | 4 5\n20s disk 2 hangs");
+  Passes(kind + ", on 1 2 3 4 5", "nodes 5\nwrite 2 writers, 100 B, 2/s\n" + faults +
+                                      "\nwarmup 10s\n60s end\nexpect pause < 6s");
+}
+
+TEST_CASE("Slow quorum: a slow disk that starts a new file is not taken for a hung one") {
+  Passes(GENERATE("sequencer", "striped"),
+         "write 2 writers, 100 B, 5/s\n2s disk 1 full\n2s disk 2 slow by 2s\nwarmup 600s\n"
+         "900s end\nexpect segments <= 4");
+}
+
+TEST_CASE("Slow quorum: an election backs off up to 20 s, and no longer after a success") {
+  loglets::electing::ElectionBackoff backoff;
+  CHECK(backoff.Of(milliseconds(300)) == milliseconds(300));
+  backoff.TooLate();
+  CHECK(backoff.Of(milliseconds(300)) == milliseconds(600));
+  for (int late = 0; late < 100; ++late) backoff.TooLate();
+  CHECK(backoff.Of(milliseconds(300)) == seconds(20));
+  CHECK(backoff.Of(seconds(30)) == seconds(30));
+  backoff.Reset();
+  CHECK(backoff.Of(milliseconds(300)) == milliseconds(300));
+}
+
+TEST_CASE("Transit window: it holds what arrives in 400 ms, two round trips and a write") {
+  const auto [round_trip, write] = GENERATE(table<int, int>({{0, 0}, {100, 0}, {20, 1000}}));
+  TransitWindow window;
+  CHECK(window.HasRoom(1, 1 << 20));
+  CHECK_FALSE(window.HasRoom(2, 2));
+  Instant now;
+  for (int step = 0; step < 2000; ++step) {  // 1 MB/s
+    now = now + milliseconds(10);
+    window.Arrived(10'000, milliseconds(round_trip), milliseconds(write), now);
+  }
+  const size_t expected = 1000 * static_cast<size_t>(400 + 2 * round_trip + write);
+  CHECK(window.HasRoom(3, expected * 95 / 100));
+  CHECK_FALSE(window.HasRoom(3, expected * 105 / 100));
+}
+
+}  // namespace
+}  // namespace vlog::testing::slow_quorum_test
