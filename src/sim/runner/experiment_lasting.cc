@@ -52,7 +52,10 @@ void Experiment::Outlast() {
   };
   operators_->Stop();
   for (int draws = 0; draws < kMostDraws; ++draws) {
-    const LastingFaults lasting(scenario_, RolesNow().leader, random, draws < kMostDraws / 2);
+    LastingFaults lasting(scenario_, RolesNow().leader, random, draws < kMostDraws / 2);
+    for (const uint64_t node : members_) {
+      if (nodes_.HasBeenDown(node)) lasting.NoteRestart(NodeId(node));
+    }
     if (!CanServeUnder(lasting)) continue;
     faults_.Heal();
     const WallTime healed_at = nodes_.env(1).WallNow();

@@ -84,12 +84,18 @@ bool LastingFaults::Spares(const loglets::Needs& needs, bool open) const {
     const bool replicated = !group.some_of.empty();
     size_t healed = 0;
     size_t unreadable = 0;
+    std::vector<NodeId> sealers;
     for (const loglets::NodeLife& life : replicated ? group.some_of : group.all_of) {
       healed += std::ranges::count(majority_, life.node);
       unreadable += unreadable_.count(life.node);
+      if (!unreadable_.contains(life.node) && !alone_.contains(life.node))
+        sealers.push_back(life.node);
     }
     if (!replicated) return healed == group.all_of.size();
     if (open && majority_.size() < group.promised()) return false;
+    // Of three or more replicas, one that has crashed cannot seal alone.
+    if (open && group.some_of.size() >= 3 && sealers.size() == 1 && restarted_.contains(sealers[0]))
+      return false;
     const size_t to_seal = ReplicasNeeded(group, loglets::Operation::kSeal);
     return unreadable < group.acknowledging() &&
            (!open || healed >= (to_seal > 0 ? to_seal : group.least));

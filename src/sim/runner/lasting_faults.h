@@ -25,6 +25,9 @@ class LastingFaults {
   // all of it.
   [[nodiscard]] bool Spares(const loglets::Needs& needs, bool open) const;
 
+  // Such a node may have crashed since its last write.
+  void NoteRestart(NodeId node) { restarted_.insert(node); }
+
   [[nodiscard]] const std::vector<NodeId>& majority() const { return majority_; }
   // Whether the node's replicas count. A node that is cut off from the majority is not replaced
   // while another node that the majority hears testifies that it is up.
@@ -41,6 +44,7 @@ class LastingFaults {
   std::set<NodeId> minority_;
   std::set<NodeId> unreadable_;
   std::set<NodeId> alone_;
+  std::set<NodeId> restarted_;
   std::map<NodeId, uint64_t> room_;
   std::vector<scenario::Event> events_;
 };

@@ -90,6 +90,7 @@ void NodeWorld::Start(uint64_t node) {
   Machine& machine = machines_.at(node);
   VLOG_CHECK(machine.env == nullptr, "a node runs once");
   machine.env = std::make_unique<env::SimEnv>(world, *machine.image, Host(node), &fabric);
+  ++machine.starts;
   machine.env->SetWallClockError(machine.wall_error);
   if (prepare_) prepare_(machine.node, *machine.env);
   server::NodeOptions options;

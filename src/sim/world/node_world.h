@@ -115,6 +115,7 @@ class NodeWorld {
   Status Stop(uint64_t node);
 
   bool IsUp(uint64_t node) { return machines_.contains(node) && machines_.at(node).env != nullptr; }
+  bool HasBeenDown(uint64_t node) { return !IsUp(node) || machines_.at(node).starts > 1; }
   // Puts another disk in, or none for now, and returns the one that was there. REQUIRES: it is
   // down.
   std::unique_ptr<env::SimDiskImage> SwapDisk(uint64_t node,
@@ -161,6 +162,7 @@ class NodeWorld {
     Outcome<Status> failed;  // once somebody asked
     Duration wall_error{0};
     DiskId disk;
+    uint64_t starts = 0;
   };
   server::NodeConfig ConfigOf(uint64_t node);
 
