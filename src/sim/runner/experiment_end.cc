@@ -50,8 +50,13 @@ void Experiment::CountEvents() {
 }
 
 void Experiment::AwaitOperator() {
+  const auto idle = [this] { return !lifecycle_.busy(); };
+  if (RunUntil(idle, std::chrono::minutes(1)) || !Fine()) return;
+  // Under more load than its disks carry, a sequencer's replicas keep skipping records, so the
+  // status is never clean. An operator would lower the load.
+  clients_->SetLoad({scenario::Rate{{1000}}});
   // After many failovers, an in-sync set waits up to eleven minutes before it grows.
-  bool done = RunUntil([this] { return !lifecycle_.busy(); }, 3 * kFinalLimit);
+  const bool done = RunUntil(idle, 3 * kFinalLimit);
   if (!done && Fine()) Fail("lifecycle", "after all faults were healed, " + lifecycle_.Waiting());
 }
 
