@@ -63,6 +63,7 @@ virtuallog::MonitorOptions ClusterWatch::MakeOptions(rpc::Peers& peers, const Wa
   options.rehome_after = watch.rehome_after;
   options.kept = watch.kept;
   options.leads = watch.leads;
+  options.unreached_by = watch.unreached_by;
   options.zones = &peers.health().zones();
   options.spares = [this] { return NodesInService(); };
   options.report = [this](const std::string& log, const std::string& what, const Status& status) {

@@ -30,6 +30,7 @@ struct WatchOptions {
   decltype(virtuallog::MonitorOptions::kept) kept = {};
   MoveTable* moves = nullptr;  // required
   decltype(virtuallog::MonitorOptions::leads) leads = {};
+  decltype(virtuallog::MonitorOptions::unreached_by) unreached_by = {};
 };
 
 // Thread rule: the Env's executor. Env, peers and factory outlive it; Stop() is awaited before it

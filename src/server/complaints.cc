@@ -15,13 +15,18 @@ void Complaints::Note(NodeId node, const ConnectionWord& word, Instant now) {
   told.last = now;
 }
 
+bool Complaints::ComeFrom(NodeId node, Instant now) const {
+  const auto told = told_.find(node);
+  return told != told_.end() && !told->second.word.tried.empty() &&
+         now - told->second.last < kPatience && now - told->second.since >= kPatience;
+}
+
 std::string Complaints::Text(const std::string& advertised, const std::string& loopback,
                              Instant now) const {
   std::vector<uint64_t> nodes;
   const ConnectionWord* first = nullptr;
   for (const auto& [node, told] : told_) {
-    bool counts = !told.word.tried.empty() && now - told.last < kPatience;
-    if (!counts || now - told.since < kPatience) continue;
+    if (!ComeFrom(node, now)) continue;
     nodes.push_back(node.value());
     if (first == nullptr) first = &told.word;
   }

@@ -20,6 +20,8 @@ class Complaints {
   static constexpr Duration kPatience = std::chrono::seconds(5);
 
   void Note(NodeId node, const ConnectionWord& word, Instant now);
+  // That node has said for long enough that it does not get through.
+  bool ComeFrom(NodeId node, Instant now) const;
   // Who does not get through to `advertised`, and what to do about it; "" while nobody has said so
   // for long enough. `loopback`, by NameOfLoopback(), is the reason if there is one, and counts
   // without a complaint as long as nobody gets through.

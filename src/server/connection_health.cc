@@ -157,7 +157,9 @@ StatusOr<rpc::Message> ConnectionHealth::Testify(const rpc::Request& request) {
   for (const loglets::NodeLife& life : *lives) {
     // Of strangers it knows nothing, and looks for none because somebody asks.
     bool known = life.node == peers_.identity().node || peers_.AddressOf(life.node).has_value();
-    if (known && Of(life) != Liveness::kAlive) silent.push_back(life);
+    // The node that asks does not hear it, and so has not learned that its disk hangs.
+    if (known && (Of(life) != Liveness::kAlive || peers_.IsUnusable(life.node)))
+      silent.push_back(life);
   }
   return EncodeTestimonyReply(silent);
 }

@@ -180,8 +180,10 @@ Task<Status> Node::StartHosts() {
     const bool of_node = method >= rpc::kNodeBase && method < rpc::kNodeEnd;
     if (joined() || rpc::IsDiscovery(method) || (of_node && *cluster_incarnation_ != 0))
       return absl::OkStatus();
-    return absl::UnavailableError(absl::StrCat("node ", identity().node.value(),
-                                               " is not ready yet: ", join_->waiting_for()));
+    const std::string& why = join_->waiting_for();
+    return absl::UnavailableError(
+        absl::StrCat("node ", identity().node.value(),
+                     " is not ready yet: ", why.empty() ? "it is starting" : why));
   });
   MakeHosts();
   for (HostedKind& hosted : hosts_) {
@@ -281,6 +283,9 @@ void Node::StartWatch() {
   options.replace_after = config_.monitor.replace_after;
   options.rehome_after = config_.monitor.rehome_after;
   options.moves = moves_.get();
+  options.unreached_by = [this](NodeId node) {
+    return join_->complaints().ComeFrom(node, env_.scheduler().Now());
+  };
   options.leads = [this](const std::string& log, NodeId from, const virtuallog::Proposal& made) {
     NoteLeadership(log, from, made.reason, made.fail_overs > 0);
   };

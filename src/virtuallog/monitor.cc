@@ -44,6 +44,7 @@ RepairerOptions RepairOptions(const MonitorOptions& monitor) {
   options.spares = monitor.spares;
   options.report = monitor.report;
   options.zones = monitor.zones;
+  options.unreached_by = monitor.unreached_by;
   return options;
 }
 

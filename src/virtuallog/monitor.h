@@ -47,6 +47,8 @@ struct MonitorOptions {
   // This node leads the new segment `made`, which a failover has made or which follows one that
   // another node led. `from` is 0 if no node did, or if the chain does not say. May be null.
   std::function<void(const std::string& log, NodeId from, const Proposal& made)> leads = {};
+  // Whether that node says that it cannot connect to this one. May be null.
+  std::function<bool(NodeId)> unreached_by = {};
 };
 
 // Thread rule: the Env's executor. Metastore, factory and health outlive it; Stop() is awaited

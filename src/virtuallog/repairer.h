@@ -28,6 +28,7 @@ struct RepairerOptions {
   loglets::NodesInService spares = {};
   std::function<void(const std::string& log, const std::string& what, const Status&)> report;
   const loglets::Zones* zones = nullptr;
+  std::function<bool(NodeId)> unreached_by = {};
 };
 
 // A log's chain changed, or the liveness of any node.

@@ -15,12 +15,16 @@ constexpr int kCalmFactor = 5;
 constexpr Duration kLongestRest = std::chrono::minutes(10);
 constexpr size_t kSurveysPerLook = 64;  // of one log
 
-// Whether the node that others take to be in charge of the segment may be cut off from `self`.
-bool MayBeOverlooked(NodeId self, const loglets::Needs& needs, const ClusterState& cluster) {
+// Whether the node that others take to be in charge of the segment may be cut off from this one, in
+// either direction.
+bool MayBeOverlooked(const RepairerOptions& options, const loglets::Needs& needs,
+                     const ClusterState& cluster) {
   const std::vector<NodeId> living = LivingReplicas(needs, cluster.liveness);
-  return std::ranges::count(living, self) > 0 &&
+  if (std::ranges::count(living, options.self) == 0) return false;
+  const NodeId in_charge = std::ranges::min(living);
+  return (options.unreached_by && options.unreached_by(in_charge)) ||
          std::ranges::any_of(needs.some_of, [&](const loglets::NodeLife& life) {
-           return cluster.overdue.contains(life) && life.node < std::ranges::min(living);
+           return cluster.overdue.contains(life) && life.node < in_charge;
          });
 }
 
@@ -82,7 +86,7 @@ Task<Duration> Repairer::RepairSealed(Minded* minded, async::TaskGroup* steps) {
     if (stopping_) co_return options_.look_every;
     bool in_charge = InCharge(tracked.state);
     const bool minds = in_charge || tracked.corrupt_here;
-    if (!minds && !MayBeOverlooked(options_.self, tracked.state.needs, cluster)) continue;
+    if (!minds && !MayBeOverlooked(options_, tracked.state.needs, cluster)) continue;
     bool stale = Now() >= tracked.survey_at;
     if (stale && surveyed < kSurveysPerLook && surveys_ < kSurveysAtOnce) {
       ++surveyed;
