@@ -1,5 +1,7 @@
 // Waits until the records of a sealed segment have the replicas that the log promises.
 #include <algorithm>
+#include <memory>
+#include <optional>
 
 #include "virtuallog/acts.h"
 #include "virtuallog/rehomer.h"
@@ -27,6 +29,26 @@ bool HasCopies(const LogContext& context, SegmentIndex index) {
   return least > 0 && segment->least_copies >= least;
 }
 
+Task<void> AskNodeForCopies(LogContext* context, SegmentIndex segment,
+                            std::shared_ptr<std::optional<bool>> answer) {
+  const StatusOr<bool> there = co_await context->acts()->AwaitCopies(context->log(), segment);
+  *answer = there.ok() && *there;
+}
+
+// The node that is asked may be cut off from the others, which repair the segment without it.
+Task<bool> AskForCopies(LogContext& context, SegmentIndex segment) {
+  constexpr Duration kLookForAnswer = std::chrono::milliseconds(50);
+  const auto answer = std::make_shared<std::optional<bool>>();
+  context.tasks().Spawn(AskNodeForCopies(&context, segment, answer));
+  while (!HasCopies(context, segment)) {
+    if (answer->has_value()) co_return answer->value_or(false);
+    const Status changed = co_await context.AwaitChange(
+        context.version(), context.env().scheduler().Now() + kLookForAnswer);
+    if (absl::IsCancelled(changed)) co_return false;
+  }
+  co_return true;
+}
+
 }  // namespace
 
 Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
@@ -38,10 +60,7 @@ Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
   if (context.chain()->last().index <= segment) co_return false;
   if (HasCopies(context, segment)) co_return true;
 
-  if (context.acts() != nullptr) {
-    StatusOr<bool> there = co_await context.acts()->AwaitCopies(context.log(), segment);
-    co_return there.ok() && *there;
-  }
+  if (context.acts() != nullptr) co_return co_await AskForCopies(context, segment);
   env::Retry retry = context.NewRetry();
   for (bool first = true; !HasCopies(context, segment); first = false) {
     RehomeOrder order;
