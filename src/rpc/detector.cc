@@ -71,6 +71,7 @@ void Detector::Reported(NodeId node, Incarnation incarnation, uint64_t version, 
   Estimate& peer = nodes_[node];
   if (peer.life.second != incarnation || version <= peer.version) return;
   if (peer.load.lag > RoundTrip::kUsualLoad) peer.late_until = now + Lateness::kMemory;
+  if (!peer.load.starting) peer.starting_since = now;
   peer.version = version;
   peer.load = std::move(load);
   Summarize();
@@ -156,8 +157,10 @@ Duration Detector::OfQuorum(Part part, Nodes nodes, size_t quorum, Instant now) 
   for (NodeId node : nodes) {
     const Estimate& peer = Of(node);
     const bool untried = node != self_ && peer.heard == Instant() && !peer.failed;
+    const Duration distance = untried ? farthest_ : peer.distance;
     Duration value = part == Part::kDisk ? peer.load.disk : peer.BacklogAt(now);
-    if (part == Part::kDistance) value = untried ? farthest_ : peer.distance;
+    if (part == Part::kDistance) value = distance;
+    if (part == Part::kDistanceAndDisk) value = distance + peer.load.disk;
     if (untried || Hears(node, now)) values.push_back(value);
     if (part == Part::kDistance || ReportHolds(node, now)) highest = std::max(highest, value);
   }
@@ -200,7 +203,10 @@ RoundTrip Detector::Among(Nodes nodes, size_t quorum, NodeId leader, Instant now
     stall = std::max(stall, allowance);
     least = std::min(least, allowance);
   }
-  const Duration disk = OfQuorum(Part::kDisk, nodes, quorum, now);
+  // The nearest quorum need not be the one with the fastest disks.
+  const Duration disk = std::max(OfQuorum(Part::kDisk, nodes, quorum, now),
+                                 OfQuorum(Part::kDistanceAndDisk, nodes, quorum, now) -
+                                     OfQuorum(Part::kDistance, nodes, quorum, now));
   const Duration backlog =
       std::max(OfQuorum(Part::kBacklog, nodes, quorum, now), queue ? queue->first : Duration(0));
   if (queue) links = std::max(links, queue->second);

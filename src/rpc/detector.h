@@ -33,6 +33,7 @@ struct NodeLoad {
   // Nodes that it does not hear; reported only while it hears no majority, or any disk is full or
   // hangs.
   std::vector<NodeId> unheard;
+  bool starting = false;  // it has not joined its cluster yet, and refuses all work at once
   friend bool operator==(const NodeLoad&, const NodeLoad&) = default;
 };
 
@@ -67,6 +68,7 @@ class Detector {
     Instant late_until;    // its delay or lag was unusual a moment ago
     // This node has replaced it, and may learn until then that it was late.
     Instant replaced_until;
+    Instant starting_since;  // if its load says that it is starting
 
     Duration BacklogAt(Instant now) const { return now < backlog_until ? backlog : Duration(0); }
   };
@@ -127,7 +129,7 @@ class Detector {
   void TookOver(NodeId from, Instant now);
 
  private:
-  enum class Part { kDistance, kDisk, kBacklog };
+  enum class Part { kDistance, kDisk, kDistanceAndDisk, kBacklog };
 
   Duration OfQuorum(Part part, Nodes nodes, size_t quorum, Instant now) const;
   Duration UsualSilence(const Estimate& peer) const;

@@ -29,7 +29,6 @@ struct NodeHealth {
   // The last failure to connect, or loss of a connection, since then; none after a handshake.
   std::optional<env::Disconnect> failure;
   Instant failed_at;
-  bool starting = false;  // it has not joined its cluster yet; only clients learn this
 };
 
 // Any traffic counts as a sign of life. Pure.
@@ -39,7 +38,6 @@ class PeerHealth {
   // nothing is noted then. Clients are ignored.
   Status Connected(const Identity& peer, Instant now);
   void Heard(NodeId node, Instant now);
-  void SetStarting(NodeId node, bool starting) { At(node).starting = starting; }
   void Failed(NodeId node, env::Disconnect why, Instant now);
   // Called when a failure or another life of a node was noted. At most one; null: none.
   void OnChange(std::function<void()> changed) { changed_ = std::move(changed); }

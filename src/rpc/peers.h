@@ -109,10 +109,9 @@ class Peers {
   // or has another disk by now or a full one, because that node answers quickly and stores nothing.
   using Carriers = absl::InlinedVector<NodeId, 9>;
   Carriers CarriersOf(std::span<const Replica> replicas) const;
-  // A register of the metastore expects this disk on that voter.
-  void NoteVoter(const Replica& voter) {
-    if (addresses_.contains(voter.node)) voter_disks_[voter.node] = voter.disk;
-  }
+  // A register of the metastore expects this disk on that voter. Its answer tells whether it
+  // `abstains`, as it does after it has lost journal entries.
+  void NoteVoter(const Replica& voter, std::optional<bool> abstains = std::nullopt);
   // For work that needs so many of these replicas.
   RoundTrip round_trip(std::span<const Replica> replicas, size_t disks) const;
   // For a replica of an elected leader: with the load of that leader and of `quorum` voters only.
@@ -164,7 +163,11 @@ class Peers {
   std::map<std::tuple<NodeId, Method, std::string>,
            std::pair<Instant, std::weak_ptr<std::vector<CallDone>>>>
       shared_;
-  std::map<NodeId, DiskId> voter_disks_;
+  struct VoterNote {
+    DiskId disk;
+    bool abstains = false;
+  };
+  std::map<NodeId, VoterNote> voter_notes_;
   GrowingBound commit_bound_{std::chrono::minutes(16)};
   GrowingBound give_up_bound_{std::chrono::minutes(16)};
   mutable std::pair<Instant, RoundTrip> trip_;  // of the cluster, and until when that holds

@@ -8,6 +8,20 @@ namespace {
 
 constexpr uint64_t Mixed(uint64_t key, uint64_t value) { return key * 1'000'003 + value; }
 
+// Whether the node reports that it hears no majority of the replicas, of which another has a slower
+// disk. A client may hear all of them, and would take this node for part of the fastest quorum.
+bool IsFastButCutOff(const Detector& detector, NodeId node, std::span<const Replica> replicas) {
+  const NodeLoad& load = detector.Of(node).load;
+  if (load.unheard.empty()) return false;
+  size_t unheard = 0;
+  bool faster = false;
+  for (const Replica& other : replicas) {
+    unheard += std::ranges::count(load.unheard, other.node) > 0 ? 1 : 0;
+    faster = faster || detector.Of(other.node).load.disk > load.disk;
+  }
+  return faster && 2 * unheard >= replicas.size();
+}
+
 }  // namespace
 
 bool Peers::Hears(NodeId node) const {
@@ -38,8 +52,10 @@ RoundTrip Peers::round_trip() const {
   if (!voters_.empty()) {
     std::vector<Replica> voters;
     voters.reserve(voters_.size());
-    for (const NodeId node : voters_)
-      voters.push_back({node, voter_disks_.contains(node) ? voter_disks_.at(node) : DiskId()});
+    for (const NodeId node : voters_) {
+      const VoterNote note = voter_notes_.contains(node) ? voter_notes_.at(node) : VoterNote();
+      if (!note.abstains) voters.push_back({node, note.disk});
+    }
     const RoundTrip needed = RoundTripAmong(CarriersOf(voters), voters_.size() / 2 + 1, NodeId());
     trip = trip.WithLoad(needed.load() + RoundTrip::kUsualLoad)
                .WithWriteLatency(std::max(trip.write_latency(), needed.write_latency()))
@@ -49,14 +65,21 @@ RoundTrip Peers::round_trip() const {
   return trip;
 }
 
+void Peers::NoteVoter(const Replica& voter, std::optional<bool> abstains) {
+  if (!addresses_.contains(voter.node)) return;
+  VoterNote& note = voter_notes_[voter.node];
+  if (note.disk != voter.disk) note = {voter.disk};
+  note.abstains = abstains.value_or(note.abstains);
+}
+
 Peers::Carriers Peers::CarriersOf(std::span<const Replica> replicas) const {
   Carriers nodes;
   for (const Replica& replica : replicas) {
     const Detector::Estimate& peer = health_.detector().Of(replica.node);
     const DiskId disk = replica.node == identity_.node ? identity_.disk : peer.life.first;
     const bool other_disk = disk != DiskId() && replica.disk != DiskId() && disk != replica.disk;
-    if (!other_disk && !peer.load.full &&
-        !(identity_.node == NodeId() && health_.Of(replica.node).starting))
+    if (!other_disk && !peer.load.full && !peer.load.starting &&
+        !IsFastButCutOff(health_.detector(), replica.node, replicas))
       nodes.push_back(replica.node);
   }
   // If no disk has room, seals and trims still wait for them.

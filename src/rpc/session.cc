@@ -127,7 +127,6 @@ Status Session::Judge(const Hello& hello, const Admission& admit) {
   if (self_.node == NodeId() && IsStarting(peer)) starting_peer_ = std::make_unique<Identity>(peer);
   Status judged = options_.health->Connected(peer, now);
   VLOG_RETURN_IF_ERROR(judged);
-  options_.health->SetStarting(peer.node, starting_peer_ != nullptr);
   Duration lively = kLivelyPings * options_.keep_alive.ping_every;
   presence_ = options_.health->disks().Enter(hello.identity, lively, now);
   return absl::OkStatus();

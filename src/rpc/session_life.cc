@@ -33,6 +33,7 @@ NodeLoad LoadOf(const pb::Load& told) {
   load.slow = told.slow();
   load.relieves = told.relieves();
   load.full = told.full();
+  load.starting = told.starting();
   for (uint64_t node : told.unheard()) load.unheard.emplace_back(node);
   return load;
 }
@@ -48,6 +49,7 @@ void PutLoad(const Detector::Estimate& own, pb::Load* out) {
   out->set_slow(own.load.slow);
   out->set_relieves(own.load.relieves);
   out->set_full(own.load.full);
+  out->set_starting(own.load.starting);
   for (NodeId node : own.load.unheard) out->add_unheard(node.value());
 }
 
@@ -85,8 +87,6 @@ Status Session::TakePing(const Frame& ping) {
                          LoadOf(progress.load()), now);
   }
   if (progress.reached() == 0) return absl::OkStatus();
-  if (options_.health != nullptr && peer_->node != NodeId())
-    options_.health->SetStarting(peer_->node, false);
   Status believed;
   if (presence_ != nullptr) {
     believed = options_.health->disks().Serves(*presence_, progress.reached());

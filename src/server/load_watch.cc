@@ -32,7 +32,7 @@ std::string InSeconds(Duration time) {
 
 }  // namespace
 
-void LoadWatch::Look(Duration late) {
+void LoadWatch::Look(Duration late, bool joined) {
   rpc::Detector& detector = peers_.health().detector();
   const std::vector<NodeId> members = peers_.Nodes();
   const Duration stalled = Stalled();
@@ -49,6 +49,7 @@ void LoadWatch::Look(Duration late) {
     if (Now() < suspect.unusable_until) own.unusable.push_back(node);
   }
   own.full = !journal_.full().ok();
+  own.starting = !joined;
   if (detector.disk_trouble() || !peers_.HearsMajority()) {
     std::ranges::copy_if(members, std::back_inserter(own.unheard),
                          [this](NodeId node) { return !peers_.Hears(node); });

@@ -23,7 +23,7 @@ class LoadWatch {
       : env_(env), journal_(journal), peers_(peers), log_(std::move(log)) {}
 
   // Called many times a second, by a timer that is so late.
-  void Look(Duration late);
+  void Look(Duration late, bool joined);
   // A client or a node could not use a new connection to `node`.
   void Complain(NodeId node);
   // A write outside the journal begins or has ended.

@@ -73,7 +73,7 @@ Task<void> Node::WatchJournal() {
   Instant due = env_.scheduler().Now();
   while (!stopping_ && failure_.ok()) {
     if (!journal_->status().ok()) Fail(Annotate(journal_->status(), "the journal has failed"));
-    load_->Look(std::max(env_.scheduler().Now() - due, Duration(0)));
+    load_->Look(std::max(env_.scheduler().Now() - due, Duration(0)), joined());
     // A fixed period would hide pauses of the same period, such as those of a CPU quota.
     due = env_.scheduler().Now() + Duration(env_.RandomBelow(2 * kJournalWatch.count()));
     Status waited = co_await changed_.Wait(due);

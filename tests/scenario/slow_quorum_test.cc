@@ -1,6 +1,7 @@
 // Waits and windows follow the members that a log needs. All times are simulated.
 #include "base/transit_window.h"
 #include "loglets/electing/election_backoff.h"
+#include "rpc/peers.h"
 #include "scenario/loaded_world.h"
 #include "sim/runner/sim.h"
 
@@ -48,20 +49,55 @@ TEST_CASE("Slow quorum: a writer does not claim a ledger") {
 
 TEST_CASE("Slow quorum: the lasting seeds that found a fault") {
   const auto [name, seed] = GENERATE(table<std::string, uint64_t>({
-      {"lasting", 67},         // tail checks gave up before the only quorum answered
-      {"lasting", 103},        // proposers of the metastore preempted each other forever
-      {"lasting", 166},        // a segment was sealed for the repair of a full disk
-      {"lasting", 156},        // a writer waited for a node although the chain had moved on
-      {"lasting", 264},        // pre-votes ended before a distant voter had answered
-      {"lasting", 320},        // a voter that was still starting shortened the clients' pauses
-      {"lasting", 36},         // a slow node made the log seal a segment every 30 s
-      {"lasting-three", 332},  // a writer claimed a ledger, which stalled it for a minute
+      {"lasting", 67},             // tail checks gave up before the only quorum answered
+      {"lasting", 103},            // proposers of the metastore preempted each other forever
+      {"lasting", 166},            // a segment was sealed for the repair of a full disk
+      {"lasting", 156},            // a writer waited for a node although the chain had moved on
+      {"lasting", 264},            // pre-votes ended before a distant voter had answered
+      {"lasting", 320},            // a voter that was still starting shortened the clients' pauses
+      {"lasting", 36},             // a slow node made the log seal a segment every 30 s
+      {"lasting-three", 332},      // a writer claimed a ledger, which stalled it for a minute
+      {"lasting", 2700124},        // so did one that had announced its start, but did not serve yet
+      {"lasting", 2700054},        // such a voter shortened the pauses of a node
+      {"lasting", 2700187},        // the node in charge could not call an incomplete replica
+      {"lasting-three", 2700099},  // idle sequencers kept calling a node that could not start
+      {"lasting-three", 2700043},  // a client counted a member that was cut off from the others
+      {"lasting", 2700008},        // a writer waited for a cut-off node to confirm a repair
+      {"lasting", 2800064},        // the quorum needed either a slow disk or a distant node
+      {"lasting", 2800098},        // a witness vouched for a replica whose disk hung
   }));
   CAPTURE(name, seed);
   const RunReport report =
       RunExperiment(scenario::ParseScenario(FindSimScenario(name)->text, name).value(), seed, {});
   INFO(report.rule << ": " << report.why);
   CHECK(report.ok());
+}
+
+TEST_CASE("Slow quorum: a voter that is starting or abstains does not shorten a swap's waits") {
+  env::SimWorld world(1);
+  env::SimDiskImage image(world);
+  env::SimEnv env(world, image, "client");
+  rpc::Peers peers(env, {}, nullptr, {});
+  const std::vector<NodeId> voters{NodeId(1), NodeId(2), NodeId(3)};
+  const Replica third{NodeId(3), DiskId(3)};
+  const std::string state = GENERATE("votes", "is starting", "abstains", "votes again");
+  CAPTURE(state);
+  peers.SetVoters(voters);
+  for (const NodeId node : voters) {
+    peers.SetAddress(node, env::Address::Parse("127.0.0.1:7400").value());
+    rpc::NodeLoad load;
+    if (node == NodeId(2)) load.disk = seconds(2);
+    load.starting = node == third.node && state == "is starting";
+    const Instant now = env.scheduler().Now() + milliseconds(1);
+    peers.health().detector().Heard(node, now);
+    peers.health().detector().Reported(node, Incarnation(), 1, load, now);
+  }
+  if (state == "abstains" || state == "votes again") peers.NoteVoter(third, /*abstains=*/true);
+  if (state == "votes again")
+    peers.NoteVoter({third.node, DiskId(4)});
+  else
+    peers.NoteVoter(third);
+  CHECK((peers.round_trip().Needed().load() > seconds(1)) == !state.starts_with("votes"));
 }
 
 TEST_CASE("Slow quorum: an election backs off up to 20 s, and no longer after a success") {

@@ -45,6 +45,19 @@ TEST_CASE("Detector core: only a recurring delay that all peers show extends the
   CHECK(one.Bound() == 300);
 }
 
+TEST_CASE("Detector core: a quorum that needs either a slow disk or a distant node is not fast") {
+  const auto [disk2, distance3, latency] =
+      GENERATE(table<int, int, int>({{300, 0, 0}, {0, 800, 0}, {300, 800, 300}, {900, 800, 800}}));
+  Observer one;
+  NodeLoad load;
+  load.disk = milliseconds(disk2);
+  one.detector.Reported(NodeId(2), Incarnation(), 1, load, one.now);
+  for (int sample = 0; sample < 5; ++sample)
+    one.detector.Sample(NodeId(3), milliseconds(distance3));
+  const std::vector<NodeId> nodes{NodeId(1), NodeId(2), NodeId(3)};
+  CHECK(one.detector.Among(nodes, 2, NodeId(), one.now).write_latency() == milliseconds(latency));
+}
+
 TEST_CASE("Detector core: a peer's own delay counts while its link has a backlog") {
   Observer one;
   one.Second(200, 0);

@@ -121,8 +121,11 @@ class ElectingKind final : public LogletKind {
     StatusOr<Params> decoded = electing::DecodeParams(params);
     VLOG_CO_RETURN_IF_ERROR(decoded);
     std::shared_ptr<ReplicaClient> client = NewClient(std::move(id), *decoded);
-    Status prepared = co_await ElectingLoglet::Prepare(
-        std::move(client), peers_.round_trip().Operation(options_.prepare));
+    // The members may be slower than a majority of the cluster.
+    const Duration bound =
+        std::max(peers_.round_trip().Operation(options_.prepare),
+                 RoundTripOf(peers_, *decoded, NodeId()).Operation(options_.prepare));
+    Status prepared = co_await ElectingLoglet::Prepare(std::move(client), bound);
     co_return prepared;
   }
 

@@ -170,6 +170,9 @@ void RunningOperation::Answered(Replica from, StatusOr<rpc::Reply> reply) {
     last_error_ = fine;
     return;
   }
+  using Kind = RegisterReply::Outcome;
+  if (answer->outcome == Kind::kAnswered || answer->outcome == Kind::kNoVote)
+    context_->peers.NoteVoter(from, /*abstains=*/answer->outcome == Kind::kNoVote);
   core_.Step(from, *answer);
   Pump();
 }
