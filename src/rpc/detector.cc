@@ -204,9 +204,10 @@ RoundTrip Detector::Among(Nodes nodes, size_t quorum, NodeId leader, Instant now
     least = std::min(least, allowance);
   }
   // The nearest quorum need not be the one with the fastest disks.
+  const Duration detour = OfQuorum(Part::kDistanceAndDisk, nodes, quorum, now) -
+                          OfQuorum(Part::kDistance, nodes, quorum, now);
   const Duration disk = std::max(OfQuorum(Part::kDisk, nodes, quorum, now),
-                                 OfQuorum(Part::kDistanceAndDisk, nodes, quorum, now) -
-                                     OfQuorum(Part::kDistance, nodes, quorum, now));
+                                 detour > RoundTrip::kUsualLoad ? detour : Duration(0));
   const Duration backlog =
       std::max(OfQuorum(Part::kBacklog, nodes, quorum, now), queue ? queue->first : Duration(0));
   if (queue) links = std::max(links, queue->second);

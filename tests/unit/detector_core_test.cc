@@ -47,7 +47,7 @@ TEST_CASE("Detector core: only a recurring delay that all peers show extends the
 
 TEST_CASE("Detector core: a quorum that needs either a slow disk or a distant node is not fast") {
   const auto [disk2, distance3, latency] =
-      GENERATE(table<int, int, int>({{300, 0, 0}, {0, 800, 0}, {300, 800, 300}, {900, 800, 800}}));
+      GENERATE(table<int, int, int>({{300, 1, 0}, {0, 800, 0}, {300, 800, 300}, {900, 800, 800}}));
   Observer one;
   NodeLoad load;
   load.disk = milliseconds(disk2);
