@@ -22,6 +22,24 @@ bool IsFastButCutOff(const Detector& detector, NodeId node, std::span<const Repl
   return faster && 2 * unheard >= replicas.size();
 }
 
+// The voters of the metastore do not need each other, because a proposer calls each of them.
+Peers::Carriers FindCarriers(const Detector& detector, const Identity& self,
+                             std::span<const Replica> replicas, bool need_each_other) {
+  Peers::Carriers nodes;
+  for (const Replica& replica : replicas) {
+    const Detector::Estimate& peer = detector.Of(replica.node);
+    const DiskId disk = replica.node == self.node ? self.disk : peer.life.first;
+    const bool other_disk = disk != DiskId() && replica.disk != DiskId() && disk != replica.disk;
+    const bool cut_off = need_each_other && IsFastButCutOff(detector, replica.node, replicas);
+    if (!other_disk && !peer.load.full && !peer.load.starting && !cut_off)
+      nodes.push_back(replica.node);
+  }
+  // If no disk has room, seals and trims still wait for them.
+  if (!nodes.empty()) return nodes;
+  for (const Replica& replica : replicas) nodes.push_back(replica.node);
+  return nodes;
+}
+
 }  // namespace
 
 bool Peers::Hears(NodeId node) const {
@@ -56,7 +74,9 @@ RoundTrip Peers::round_trip() const {
       const VoterNote note = voter_notes_.contains(node) ? voter_notes_.at(node) : VoterNote();
       if (!note.abstains) voters.push_back({node, note.disk});
     }
-    const RoundTrip needed = RoundTripAmong(CarriersOf(voters), voters_.size() / 2 + 1, NodeId());
+    const Carriers carriers =
+        FindCarriers(health_.detector(), identity_, voters, /*need_each_other=*/false);
+    const RoundTrip needed = RoundTripAmong(carriers, voters_.size() / 2 + 1, NodeId());
     trip = trip.WithLoad(needed.load() + RoundTrip::kUsualLoad)
                .WithWriteLatency(std::max(trip.write_latency(), needed.write_latency()))
                .Needing(needed);
@@ -73,19 +93,7 @@ void Peers::NoteVoter(const Replica& voter, std::optional<bool> abstains) {
 }
 
 Peers::Carriers Peers::CarriersOf(std::span<const Replica> replicas) const {
-  Carriers nodes;
-  for (const Replica& replica : replicas) {
-    const Detector::Estimate& peer = health_.detector().Of(replica.node);
-    const DiskId disk = replica.node == identity_.node ? identity_.disk : peer.life.first;
-    const bool other_disk = disk != DiskId() && replica.disk != DiskId() && disk != replica.disk;
-    if (!other_disk && !peer.load.full && !peer.load.starting &&
-        !IsFastButCutOff(health_.detector(), replica.node, replicas))
-      nodes.push_back(replica.node);
-  }
-  // If no disk has room, seals and trims still wait for them.
-  if (!nodes.empty()) return nodes;
-  for (const Replica& replica : replicas) nodes.push_back(replica.node);
-  return nodes;
+  return FindCarriers(health_.detector(), identity_, replicas, /*need_each_other=*/true);
 }
 
 // Every message of every log asks, and most logs share their nodes. A new distance counts at once.
