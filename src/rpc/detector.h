@@ -30,8 +30,8 @@ struct NodeLoad {
   bool slow = false;      // it has stayed much slower than other nodes
   bool relieves = false;  // it has replaced a late leader, so its own lateness may be overload
   bool full = false;      // its disk rejects records
-  // Nodes that it does not hear; reported only while it hears no majority, or any disk is full or
-  // hangs.
+  // Nodes that it does not hear; reported only while no majority answers it, or any disk is full
+  // or hangs. Without a majority, the nodes whose disks hang are listed too.
   std::vector<NodeId> unheard;
   bool starting = false;  // it has not joined its cluster yet, and refuses all work at once
   friend bool operator==(const NodeLoad&, const NodeLoad&) = default;

@@ -124,7 +124,9 @@ class Peers {
   bool IsUnusable(NodeId node) const;
   // It has been heard just now.
   bool Hears(NodeId node) const;
-  // False only if the voters are known, and no majority of them is heard.
+  // False only if the voters are known, and `counts` holds for no majority of them.
+  bool HasMajority(absl::FunctionRef<bool(NodeId)> counts) const;
+  // The same for the voters that are heard.
   bool HearsMajority() const;
   // Of all sequencers in this process, because a successor gets the same hardware.
   GrowingBound& commit_bound() { return commit_bound_; }

@@ -49,9 +49,12 @@ bool Peers::Hears(NodeId node) const {
   return health_.detector().Hears(node, env_.scheduler().Now());
 }
 
+bool Peers::HasMajority(absl::FunctionRef<bool(NodeId)> counts) const {
+  return voters_.empty() || 2 * std::ranges::count_if(voters_, counts) > std::ssize(voters_);
+}
+
 bool Peers::HearsMajority() const {
-  const auto heard = std::ranges::count_if(voters_, [this](NodeId node) { return Hears(node); });
-  return voters_.empty() || 2 * static_cast<size_t>(heard) > voters_.size();
+  return HasMajority([this](NodeId node) { return Hears(node); });
 }
 
 bool Peers::SeemsSilent(NodeId node) const {

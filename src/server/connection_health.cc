@@ -170,11 +170,8 @@ StatusOr<rpc::Message> ConnectionHealth::Testify(const rpc::Request& request) {
 // A node without a majority of the voters can record no move, and no move reads from it.
 bool ConnectionHealth::IsUnusable(NodeId node) {
   const rpc::Detector& detector = peers_.health().detector();
-  const std::vector<NodeId>& voters = peers_.voters();
-  const auto heard = std::ranges::count_if(voters, [&](NodeId voter) {
-    return std::ranges::count(detector.Of(node).load.unheard, voter) == 0;
-  });
-  const bool isolated = !voters.empty() && 2 * heard <= std::ssize(voters);
+  const bool isolated = !peers_.HasMajority(
+      [&](NodeId voter) { return std::ranges::count(detector.Of(node).load.unheard, voter) == 0; });
   return (isolated && node != peers_.identity().node) ||
          (!detector.calm() && peers_.IsUnusable(node));
 }

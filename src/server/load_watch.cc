@@ -37,9 +37,7 @@ std::vector<NodeId> UnheardToReport(rpc::Peers& peers, const std::vector<NodeId>
     return node == peers.identity().node ||
            (peers.Hears(node) && detector.Of(node).load.hung == Duration(0));
   };
-  const std::vector<NodeId>& voters = peers.voters();
-  const bool isolated =
-      !voters.empty() && 2 * std::ranges::count_if(voters, answers) <= std::ssize(voters);
+  const bool isolated = !peers.HasMajority(answers);
   std::vector<NodeId> unheard;
   if (!isolated && !detector.disk_trouble()) return unheard;
   std::ranges::copy_if(members, std::back_inserter(unheard),
