@@ -3,7 +3,7 @@
 name: virtuallog
 
 x-node: &node
-  image: localhost/virtuallog:0.1.9
+  image: localhost/virtuallog:0.1.10
   pull_policy: never
   read_only: true
   restart: unless-stopped

@@ -42,7 +42,7 @@ spec:
                 matchLabels: {app: vlog}
       containers:
         - name: vlogd
-          image: localhost/virtuallog:0.1.9  # Replace it with the name in your registry.
+          image: localhost/virtuallog:0.1.10  # Replace it with the name in your registry.
           env:
             - name: POD
               valueFrom:
