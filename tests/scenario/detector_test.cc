@@ -142,9 +142,14 @@ TEST_CASE("Detector: slowness that follows the leadership costs one failover") {
   }
   uint64_t leader = 1;
   int moves = 0;
+  bool was_late = false;  // node 1, by its own report
   for (int second = 0; second < 70; ++second) {
     world.nodes.fabric.SetPacketLoss(NodeWorld::Host(leader), loses ? 0.05 : 0);
-    world.Write(seconds(1), [&] { Freeze(world, leader, milliseconds(80)); });
+    world.Write(seconds(1), [&] {
+      const rpc::Detector& detector = world.nodes.node(1)->peers().health().detector();
+      was_late = was_late || detector.Of(NodeId(1)).load.lag > RoundTrip::kUsualLoad;
+      Freeze(world, leader, milliseconds(80));
+    });
     world.nodes.fabric.SetPacketLoss(NodeWorld::Host(leader), 0);
     for (NodeId now : Leaders(world))
       moves += std::exchange(leader, now.value()) != now.value() ? 1 : 0;
@@ -157,7 +162,11 @@ TEST_CASE("Detector: slowness that follows the leadership costs one failover") {
   // If a writer claims the ledger and loses it, any node may lead afterwards.
   const size_t first = reasons.find("fail-over");
   const bool claimed = reasons.find("claimed by a writer") != std::string::npos;
-  CHECK((moves == 1 || (moves == 2 && claimed && first == reasons.rfind("fail-over"))));
+  // The one second of pauses after a stall can be too short for node 1 to measure them. The
+  // slowness then begins with its successor.
+  const bool began_later = load.starts_with("a stall") && !was_late;
+  CHECK((moves == 1 || (moves == 2 && began_later) ||
+         (moves == 2 && claimed && first == reasons.rfind("fail-over"))));
 }
 
 TEST_CASE("Detector: full links cost at most one failover in a minute") {
