@@ -24,6 +24,12 @@ constexpr Duration kMakeRetry = std::chrono::seconds(1);
 constexpr size_t kMostClosed = 3;
 // A checkpoint is worth writing when so many times its size was written since.
 constexpr uint64_t kWorth = 4;
+// The most that the checkpoints of an idle journal write in a second, on average.
+constexpr uint64_t kIdleCheckpointRate = uint64_t{64} << 10;
+// A checkpoint holds up the next entries for several writes, so a slow disk is idle only after the
+// time of so many.
+constexpr int64_t kIdleWrites = 20;
+constexpr Duration kIdleCheckpointRetry = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -49,6 +55,14 @@ bool Journal::CheckpointDue() const {
   return checkpoint_for_space_ || since_checkpoint_ > std::max(apart, kWorth * checkpoint_bytes_);
 }
 
+// A full disk keeps its last space for what frees more.
+Instant Journal::IdleCheckpointDue() const {
+  if (!last_entry_at_ || !marked_dirty_ || !full_.ok()) return Instant::Max();
+  const Duration write = std::max(last_write_time_, load_.Stalled(env_.scheduler().Now()));
+  const Duration idle = std::max(options_.idle_checkpoint, kIdleWrites * write);
+  return std::max({*last_entry_at_ + idle, idle_checkpoint_from_, index_retry_});
+}
+
 Task<void> Journal::HousekeepLoop() {
   while (stopped_.ok() && !writer_done_ && !env_.scheduler().stopping()) {
     for (auto& index : reader_.TakeRebuilt()) closed_.push_back(std::move(index));
@@ -61,6 +75,10 @@ Task<void> Journal::HousekeepLoop() {
       co_await WriteClosedIndex();
     } else if (CheckpointDue() && MayWriteIndex()) {
       co_await WriteCheckpoint();
+    } else if (IdleCheckpointDue() <= env_.scheduler().Now()) {
+      co_await WriteCheckpoint();
+      const std::chrono::milliseconds pause(checkpoint_bytes_ * 1000 / kIdleCheckpointRate);
+      idle_checkpoint_from_ = std::max(idle_checkpoint_from_, env_.scheduler().Now() + pause);
     } else if (reclaim_) {
       // A trim that comes meanwhile asks again.
       reclaim_ = false;
@@ -74,7 +92,7 @@ Task<void> Journal::HousekeepLoop() {
     } else if (CompactionDue() <= env_.scheduler().Now()) {
       co_await CompactStep();
     } else {
-      Instant until = CompactionDue();
+      Instant until = std::min(CompactionDue(), IdleCheckpointDue());
       if (!MayWriteIndex()) until = std::min(until, index_retry_);
       if (contents_.files.spares() > 1)
         until = std::min(until, env_.scheduler().Now() + kSpareTime);
@@ -138,6 +156,7 @@ Task<void> Journal::WriteCheckpoint() {
   std::string encoded = EncodeCheckpoint(contents_.id, checkpoint);
   uint64_t size = encoded.size();
   uint64_t covered = since_checkpoint_;
+  const std::optional<Instant> last_entry_at = std::exchange(last_entry_at_, std::nullopt);
   size_t older = reach_[0] <= reach_[1] ? 0 : 1;
   if (reach_[0] == reach_[1] && !stale_checkpoints_.empty()) older = *stale_checkpoints_.begin();
   rewriting_ = stale_checkpoints_.erase(older) > 0;
@@ -156,7 +175,11 @@ Task<void> Journal::WriteCheckpoint() {
   // Without room for it, the newest one that there is must do for whoever wants space.
   if (checkpoint_for_space_) reclaim_ = true;
   if (std::exchange(rewriting_, false) && !written.ok()) stale_checkpoints_.insert(older);
-  if (!NoteWritten(written)) co_return;
+  if (!NoteWritten(written)) {
+    if (!last_entry_at_) last_entry_at_ = last_entry_at;
+    idle_checkpoint_from_ = env_.scheduler().Now() + kIdleCheckpointRetry;
+    co_return;
+  }
   checkpoint_for_space_ = false;
   reach_[older] = checkpoint.at;
   checkpoint_bytes_ = size;

@@ -151,7 +151,8 @@ Task<void> Journal::WriteNextGroup(bool mark_only) {
   if (written.ok()) written = CheckNotRemoved();
   if (written.ok()) {
     mark_due_ = !group.empty() || !unmarked_.empty();
-    group_limit_->Wrote(bytes, full, env_.scheduler().Now() - began);
+    last_write_time_ = env_.scheduler().Now() - began;
+    group_limit_->Wrote(bytes, full, last_write_time_);
     Complete(std::move(group), at, bytes);
   } else if (absl::IsResourceExhausted(written)) {
     failed_below_ = written_blocks_;
@@ -293,7 +294,8 @@ void Journal::Complete(std::vector<Pending> group, JournalPosition at, uint64_t 
   // one do what they do.
   if (delivered_.empty()) delivery_.NotifyAll();
   for (Pending& pending : group) delivered_.push_back(std::move(pending.done));
-  if (CheckpointDue() || ExtensionDue()) housekeeping_.NotifyAll();
+  const bool is_first = !group.empty() && !std::exchange(last_entry_at_, env_.scheduler().Now());
+  if (is_first || CheckpointDue() || ExtensionDue()) housekeeping_.NotifyAll();
 }
 
 Task<void> Journal::DeliverLoop() {

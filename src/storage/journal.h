@@ -6,10 +6,6 @@
 // A failed sync is final: the journal stops. A full
 // disk refuses data and still takes control entries (seals, promises) for a while, and trims for
 // longer: they are what makes room.
-//
-//   the last segment of a full disk:  | control entries and relief .......... | relief only |
-//                                                                    ControlEnd()           end of
-//                                                                                    written blocks
 #ifndef VLOG_STORAGE_JOURNAL_H_
 #define VLOG_STORAGE_JOURNAL_H_
 
@@ -150,7 +146,7 @@ class Journal {
   Task<void> WriteNextGroup(bool mark_only);
   Task<Status> PrepareToWrite(uint64_t bytes, EntryClass entry_class, bool state = false);
   bool HasRoom(EntryClass entry_class, uint64_t end, bool state) const;
-  uint64_t ControlEnd() const;
+  uint64_t ControlEnd() const;  // On a full disk, only relief is written beyond it.
   Task<Status> AwaitNextSegment();
   Task<Status> Roll();
   std::vector<Pending> TakeGroup();
@@ -180,6 +176,7 @@ class Journal {
   size_t SparesWanted() const;
   bool ExtensionDue() const;
   bool CheckpointDue() const;
+  Instant IdleCheckpointDue() const;
   bool MayWriteIndex() const;
 
   env::Env& env_;
@@ -222,12 +219,15 @@ class Journal {
   // fill.
   uint64_t failed_below_ = 0;
   uint64_t last_group_bytes_ = 0;
-  std::deque<Instant> rolled_;         // when the last few segments were begun
-  CheckpointReach reach_;              // of the durable checkpoints
-  uint64_t checkpoint_bytes_ = 0;      // the size of the newest
-  uint64_t since_checkpoint_ = 0;      // bytes of groups
-  bool checkpoint_for_space_ = false;  // segments wait for one to be recycled
-  Instant index_retry_;                // after a failure, no index or checkpoint is written before
+  Duration last_write_time_{0};
+  std::deque<Instant> rolled_;            // when the last few segments were begun
+  CheckpointReach reach_;                 // of the durable checkpoints
+  uint64_t checkpoint_bytes_ = 0;         // the size of the newest
+  uint64_t since_checkpoint_ = 0;         // bytes of groups
+  std::optional<Instant> last_entry_at_;  // none: a checkpoint was begun after the last entry
+  Instant idle_checkpoint_from_;          // the earliest time for the next
+  bool checkpoint_for_space_ = false;     // segments wait for one to be recycled
+  Instant index_retry_;  // after a failure, no index or checkpoint is written before
   std::deque<std::shared_ptr<SegmentIndex>> closed_;  // indexes that are not yet on disk
   std::set<size_t> stale_checkpoints_;
   bool rewriting_ = false;  // one of them

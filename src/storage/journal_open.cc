@@ -117,6 +117,7 @@ Task<Status> Journal::OpenContents() {
   reach_ = recovered->reach;
   checkpoint_bytes_ = recovered->checkpoint_bytes;
   for (const Frame& frame : recovered->plan.frames) since_checkpoint_ += frame.bytes;
+  if (since_checkpoint_ > 0) last_entry_at_ = env_.scheduler().Now();
   co_return co_await SettleTail(std::move(recovered->plan));
 }
 

@@ -29,6 +29,9 @@ struct JournalOptions {
   uint64_t backlog_bytes = uint64_t{32} << 20;
   // May refuse the recovered streams, before anything is written.
   Status (*check_streams)(const StreamTable&) = nullptr;
+  // When no entry has arrived for this long, a checkpoint vouches for the last ones from another
+  // file. The idle mark cannot, because it shares their block and is lost with it.
+  Duration idle_checkpoint = std::chrono::seconds(2);
 };
 
 }  // namespace vlog::storage

@@ -538,5 +538,46 @@ TEST_CASE("Journal: a follower whose segment was recycled is told to open the jo
   CHECK(follower.End() == next);
 }
 
+TEST_CASE("Journal: the lost last block of an idle journal is a gap, whose positions stay used") {
+  Node node(GENERATE(1, 2), JournalOptions());
+  REQUIRE(node.Start().ok());
+  const StreamId stream = node.StreamFor("a");
+  for (uint64_t at = 0; at < 20; ++at) REQUIRE(node.AppendNow(stream, at, 1).ok());
+  const uint64_t end = node.journal->durable_end().offset;
+  // A node's probes of its disk do not make the journal busy.
+  for (int i = 0; i < 6; ++i) {
+    node.journal->Probe();
+    RunTask(node.world, *node.env, node.env->scheduler().Sleep(std::chrono::milliseconds(500)));
+  }
+  node.Crash();
+  for (const std::string& name : node.image.names()) {
+    if (name.ends_with("1.seg"))
+      node.image.Overwrite(name, (end - 1) / 4096 * 4096, std::string(8192, '\0'));
+  }
+  REQUIRE(node.Start().ok());
+  CHECK(node.journal->streams().Find(stream)->state->end() == 20);
+  CHECK(node.ReadAndCheck(stream, 0, 20).back().second == 20);
+}
+
+TEST_CASE("Journal: an idle journal writes one checkpoint, and large ones only rarely") {
+  Node node(2, JournalOptions());
+  REQUIRE(node.Start().ok());
+  for (int i = 0; i < 20'000; ++i) node.StreamFor(std::to_string(i) + std::string(40, 'k'));
+  const StreamId stream = node.StreamFor("a");
+  const auto written_in_a_minute = [&](bool appends) {
+    const uint64_t before = node.image.bytes_written();
+    for (uint64_t at = 0; at < 20; ++at) {
+      if (appends) REQUIRE(node.AppendNow(stream, at, 1).ok());
+      RunTask(node.world, *node.env, node.env->scheduler().Sleep(std::chrono::seconds(3)));
+    }
+    return node.image.bytes_written() - before;
+  };
+  written_in_a_minute(false);
+  CHECK(written_in_a_minute(false) == 0);
+  const uint64_t sparse = written_in_a_minute(true);
+  CHECK(sparse > 2 << 20);
+  CHECK(sparse < 6 << 20);
+}
+
 }  // namespace
 }  // namespace vlog::storage::journal_test
