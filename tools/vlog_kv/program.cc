@@ -39,6 +39,7 @@ class Program {
         signals_(loop.get_executor(), [this] {
           stop_ = true;
           changed_.NotifyAll();
+          LimitStop();  // The start can wait for the log as long as an outage lasts.
         }) {}
 
   ExitCode Run() {
@@ -50,16 +51,20 @@ class Program {
   }
 
  private:
+  void LimitStop() {
+    env_->scheduler().StartTimer(env_->scheduler().Now() + kStopLimit, [] {
+      Say("graceful shutdown timed out; exiting");
+      std::_Exit(kFailed);
+    });
+  }
+
   Task<void> Main() {
     Status served = co_await Serve();
     if (!served.ok() && !stop_) {
       Say(Message(served));
       exit_code_ = kFailed;
     }
-    env_->scheduler().StartTimer(env_->scheduler().Now() + kStopLimit, [] {
-      Say("graceful shutdown timed out; exiting");
-      std::_Exit(kFailed);
-    });
+    LimitStop();
     if (server_ != nullptr) co_await server_->Stop();
     Status closed = co_await home_->Close(Instant::Max());
     if (!closed.ok()) Say(Message(closed));
