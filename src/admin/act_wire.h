@@ -37,7 +37,7 @@ struct ActRequest {
   enum class What : uint32_t {
     kLook,             // changes nothing: a trim point, the directory, the rules
     kDo,               // what the method is called
-    kCopies,           // help: waits for the copies of `segment`
+    kCopies,           // help: waits for the copies of `segment`; only from clients of 0.1.9
     kCreate,           // reconfigure, as the next three
     kDelete,           //
     kRehome,           //

@@ -47,15 +47,6 @@ Task<Status> AskedActs::Help(std::string log, SegmentIndex sealed_segment) {
   co_return reply.status();
 }
 
-Task<StatusOr<bool>> AskedActs::AwaitCopies(std::string log, SegmentIndex segment) {
-  ActCall call = CallOf(server::kHelpMethod, std::move(log), What::kCopies);
-  call.request.segment = segment;
-  call.patience = call.node_patience = kLongWork;
-  StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
-  VLOG_CO_RETURN_IF_ERROR(reply);
-  co_return reply->done;
-}
-
 Task<Status> AskedActs::Reconfigure(std::string log, virtuallog::ReconfigureRequest request) {
   ActCall call = CallOf(server::kReconfigureMethod, std::move(log), What::kDo);
   if (request.claim != 0) {

@@ -20,7 +20,6 @@ class AskedActs final : public virtuallog::Acts {
   std::unique_ptr<Acts> For(SegmentIndex born) override;
   bool Covers(const std::string& kind) const override { return covered_(kind); }
   Task<Status> Help(std::string log, SegmentIndex sealed_segment) override;
-  Task<StatusOr<bool>> AwaitCopies(std::string log, SegmentIndex segment) override;
   Task<Status> Reconfigure(std::string log, virtuallog::ReconfigureRequest request) override;
   Task<Status> Create(std::string log, std::string kind, loglets::Placement placement,
                       loglets::Policy policy) override;

@@ -270,6 +270,11 @@ LogHealth HealthOf(const ClusterView& view, const LogView& log) {
     if (segment.under_replicated()) health.under_replicated.push_back(segment);
   }
   health.problem = FlagsText(health.under_replicated);
+  const auto hides = [&log](const SegmentView& each) {
+    return !virtuallog::HasCopies(each.least_copies, each.needs, log.policy);
+  };
+  if (std::ranges::any_of(log.segments, hides))
+    health.problem += ", so readers wait for the repair";
   if (log.open_segment() == nullptr) {
     if (!log.segments.empty()) health.tail = log.segments.back().end.value_or(Lsn());
     return health;

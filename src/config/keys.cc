@@ -275,8 +275,7 @@ std::vector<Row> OtherRows() {
            Name("monitor.rehome_after", "5min",
                 "How long after a node becomes unreachable, or its disk is replaced, its sealed "
                 "segments are re-replicated to other nodes in service, if there are any. A segment "
-                "that was under-replicated when it was sealed is repaired as soon as enough of its "
-                "nodes are available.",
+                "with hidden records is repaired without this delay.",
                 VLOG_CONFIG_FIELD(monitor.rehome_after))),
       Bytes(64 * kKiB, 64 * kGiB,
             Name("monitor.rehome_rate", "256MiB",

@@ -6,8 +6,10 @@
 #include "absl/strings/str_cat.h"
 #include "base/backoff.h"
 #include "consume/calls.h"
+#include "consume/consumer_parts.h"
 #include "consume/dead_letter.h"
 #include "consume/output.h"
+#include "consume/source_watch.h"
 
 namespace vlog::consume {
 namespace {
@@ -29,9 +31,12 @@ class LogConsumer final : public Consumer {
         room_(std::max(state_log->max_record_bytes(), virtuallog::kStateOverheadBytes) -
               virtuallog::kStateOverheadBytes),
         most_records_(options_.batch),
-        lease_(store, state_log, options_.lease, [this](ConsumerState& s) { return Adopt(s); }),
+        lease_(store, state_log, options_.lease,
+               [this](ConsumerState& state) { return AdoptState(state, options_, *source_); }),
         state_(lease_.state()),
         output_(store, lease_, virtuallog::DeadLetterLogOf({source->name(), options_.name})),
+        watch_(
+            *source, [this] { return HasRecords(); }, [this] { JudgeSource(); }),
         changed_(scheduler_),
         expiring_(scheduler_) {
     lease_.PublishTo(&gate_->lease_until);
@@ -117,6 +122,7 @@ class LogConsumer final : public Consumer {
     closing_ = true;
     gate_->open = false;
     changed_.NotifyAll();
+    watch_.Close();
 
     co_await output_.Close();
     Return();
@@ -130,6 +136,17 @@ class LogConsumer final : public Consumer {
  private:
   static Status Closed() { return absl::CancelledError("the consumer is closed"); }
   bool singly() const { return state_.cursor < state_.singly_until; }
+
+  bool HasRecords() const {
+    return reader_ != nullptr && reader_->position() > state_.cursor && stopped_.ok() &&
+           lease_.held();
+  }
+
+  // No further record of the open delivery starts if the log no longer has it for this consumer.
+  void JudgeSource() {
+    if (!watch_.status().ok() || watch_.trim_point() > state_.cursor + gate_->started.load())
+      gate_->open = false;
+  }
 
   Status Begin(bool answers) {
     if (closing_) return Closed();
@@ -165,17 +182,6 @@ class LogConsumer final : public Consumer {
     return env::IsRetryable(result) ? absl::AbortedError(Message(result)) : Stop(result);
   }
 
-  Status Adopt(ConsumerState& state) const {
-    if (state.output != options_.to)
-      return absl::NotFoundError("it was deleted and created again with another output log");
-    // The last holder may have died of one of the records that it had in flight.
-    if (state.holder_id != 0 && state.cursor >= state.singly_until) {
-      state.singly_until = state.cursor + state.batch;
-    }
-    state.batch = options_.batch;
-    return CheckSource(state, *source_);
-  }
-
   // None: it has made progress. kDeadlineExceeded: it has waited in vain.
   Task<StatusOr<std::optional<Delivery>>> Step(Instant until) {
     if (!lease_.held() || token_ != lease_.token()) {
@@ -186,6 +192,11 @@ class LogConsumer final : public Consumer {
       VLOG_CO_RETURN_IF_ERROR(resumed);
     }
     VLOG_CO_RETURN_IF_ERROR(output_.status());
+    VLOG_CO_RETURN_IF_ERROR(watch_.status());
+    if (state_.cursor < std::min(watch_.trim_point(), end_)) {
+      const virtuallog::Gap trimmed{state_.cursor, watch_.trim_point()};
+      co_return co_await StopAt(trimmed);
+    }
     if (scheduler_.Now() < retry_at_) {
       (void)co_await changed_.Wait(std::min(until, retry_at_));
       co_return absl::DeadlineExceededError("it is backing off after a failed try");
@@ -213,6 +224,11 @@ class LogConsumer final : public Consumer {
       VLOG_CO_RETURN_IF_ERROR(counted);
     }
     if (!lease_.held()) co_return std::nullopt;
+    if (!watch_.status().ok()) {
+      Return();
+      co_return watch_.status();
+    }
+    watch_.Wake();
     delivered_ = delivery.records.size();
     gate_->started = 0;
     gate_->refused = false;
@@ -278,11 +294,7 @@ class LogConsumer final : public Consumer {
     if (reader_->position() > state_.cursor) co_return absl::OkStatus();
     StatusOr<virtuallog::ReadItem> item = co_await reader_->Fetch(until);
     VLOG_CO_RETURN_IF_ERROR(item);
-    if (item->gap) {
-      // A holder that was replaced meanwhile meets the trims that its successor allowed.
-      Status owned = co_await lease_.Commit();
-      co_return owned.ok() ? GapError(*item->gap, source_->name()) : owned;
-    }
+    if (item->gap) co_return co_await StopAt(*item->gap);
     runs_ = std::move(item->runs);
     records_.clear();
     writers_.clear();
@@ -293,18 +305,17 @@ class LogConsumer final : public Consumer {
     co_return absl::OkStatus();
   }
 
+  Task<Status> StopAt(virtuallog::Gap gap) {
+    // A holder that was replaced meanwhile meets the trims that its successor allowed.
+    Status owned = co_await lease_.Commit();
+    co_return owned.ok() ? GapError(gap, source_->name()) : owned;
+  }
+
   Delivery Cut() const {
     std::span<const std::string_view> left =
         std::span(records_).last(reader_->position() - state_.cursor);
     size_t count = std::min({left.size(), end_ - state_.cursor, singly() ? 1 : most_records_});
-    if (!options_.to.empty()) {
-      // Outputs of about the inputs' size must fit the state.
-      size_t fit = 1;
-      for (size_t bytes = left[0].size(); fit < count && bytes < room_ / 4; ++fit) {
-        bytes += RecordBytes(left[fit].size());
-      }
-      count = fit;
-    }
+    if (!options_.to.empty()) count = CountWithRoom(left.first(count), room_);
     return {state_.cursor, left.first(count), 1, key_prefix_,
             std::span(writers_).last(left.size()).first(count)};
   }
@@ -357,6 +368,7 @@ class LogConsumer final : public Consumer {
   Lease lease_;
   ConsumerState& state_;
   Output output_;
+  SourceWatch watch_;
   std::optional<Lsn> token_;  // of the lease under which the reader was opened
   std::unique_ptr<virtuallog::Reader> reader_;
   std::vector<virtuallog::RecordRun> runs_;
@@ -375,23 +387,9 @@ class LogConsumer final : public Consumer {
 
 }  // namespace
 
-std::string Delivery::Key(size_t index) const {
-  return absl::StrCat(absl::string_view(key_prefix.data(), key_prefix.size()),
-                      first.value() + index, "/",
-                      absl::Hex(writers[index].value(), absl::kZeroPad16));
-}
-
-Task<StatusOr<std::unique_ptr<Consumer>>> AttemptToOpen(virtuallog::LogStore* store,
-                                                        std::string log, ConsumerOptions options,
-                                                        SharedGate gate) {
-  const StatusOr<HeldLog> source = co_await store->HoldLog(std::move(log), nullptr);
-  VLOG_CO_RETURN_IF_ERROR(source);
-  StatusOr<Lsn> tail = co_await (*source)->CheckTail();
-  VLOG_CO_RETURN_IF_ERROR(tail);
-  const StatusOr<HeldLog> state_log = co_await HoldStateLog(store, source->get(), options, gate);
-  VLOG_CO_RETURN_IF_ERROR(state_log);
-  Lsn end = options.until_tail ? *tail : kMaxLsn;
-  co_return std::make_unique<LogConsumer>(*store, *source, *state_log, std::move(options), end);
+std::unique_ptr<Consumer> NewConsumer(virtuallog::LogStore& store, const HeldLog& source,
+                                      const HeldLog& state_log, ConsumerOptions options, Lsn end) {
+  return std::make_unique<LogConsumer>(store, source, state_log, std::move(options), end);
 }
 
 }  // namespace vlog::consume

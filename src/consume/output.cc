@@ -10,7 +10,8 @@ using virtuallog::PendingOutput;
 constexpr Duration kOutputTimeout = std::chrono::seconds(2);
 
 // Whether the log has these records at their position. Trimmed ones count as equal, because the
-// consumer is the log's only writer. REQUIRES: the log's tail is above that position.
+// consumer is the log's only writer. kDataLoss: some of those positions are lost. REQUIRES: the
+// log's tail is above that position.
 Task<StatusOr<bool>> HoldsPending(virtuallog::SharedLog* log, const PendingOutput* pending) {
   Lsn end = pending->at + pending->records.size();
   StatusOr<Lsn> tail = co_await log->CheckTail();
@@ -21,6 +22,10 @@ Task<StatusOr<bool>> HoldsPending(virtuallog::SharedLog* log, const PendingOutpu
     Instant deadline = log->env().scheduler().Now() + kOutputTimeout;
     StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(deadline);
     VLOG_CO_RETURN_IF_ERROR(item);
+    if (item->gap && item->gap->why == virtuallog::Gap::Why::kDataLoss) {
+      co_return absl::DataLossError(absl::StrCat("its output at LSN ", item->gap->begin.value(),
+                                                 " of the log '", log->name(), "' is lost"));
+    }
     for (const virtuallog::RecordRun& run : item->runs) {
       run.ForEach([&](Lsn lsn, std::string_view record) {
         if (lsn < end && record != pending->records[lsn - pending->at]) same = false;
@@ -108,6 +113,15 @@ Task<Status> Output::TryOnce() {
   if (!written.ok() && !tail) co_return Annotate(written.status(), (*target)->log->name());
   StatusOr<bool> done = written.ok();
   if (tail > pending.at) done = co_await HoldsPending((*target)->log.get(), &pending);
+  // Seek() clears the output's tail, with which the operator accepts a second write. A dead letter
+  // has no fixed position anyway.
+  if (absl::IsDataLoss(done.status()) && (pending.dead || !lease_.state().output_tail))
+    done = false;
+  if (absl::IsDataLoss(done.status())) {
+    co_return absl::DataLossError(absl::StrCat(
+        Message(done.status()), "; to write the last outputs again, seek this consumer to ",
+        lease_.state().cursor.value()));
+  }
   VLOG_CO_RETURN_IF_ERROR(done);
   if (*done) {
     pending.records.clear();

@@ -6,6 +6,7 @@
 #ifndef VLOG_ENV_INSPECTOR_H_
 #define VLOG_ENV_INSPECTOR_H_
 
+#include <array>
 #include <cstddef>
 #include <string>
 #include <variant>
@@ -13,21 +14,40 @@
 #include "base/batch.h"
 #include "base/ids.h"
 #include "base/protocol_limits.h"
+#include "base/replica_promise.h"
 #include "env/env.h"
 
 namespace vlog::env {
 
-// A batch that the library acknowledges to a writer.
+// A batch that the library acknowledges to a writer, or delivers to a reader.
 struct Acknowledgement {
   LogletId loglet;
   std::string kind;
   std::string params;
   Offset offset;
   RecordId record;          // the first one
-  bool after_seal = false;  // the writer has found it in the sealed loglet
+  bool after_seal = false;  // it was found in the sealed loglet
   // If not 0, this is a body in that part of `loglet`, whose type, parameters and offset these are.
   size_t part = 0;
+  bool marked = false;           // the segment was sealed with too few copies
+  uint32_t accepted_copies = 0;  // in such a segment, by the log's policy; 0: it names no number
 };
+
+// A loglet whose Seal() has returned OK.
+struct SealedLoglet {
+  LogletId loglet;
+  std::string kind;
+  std::string params;
+};
+
+using Promise = ReplicaPromise;
+
+// The replica that makes a promise, and its subject.
+struct Promiser {
+  Replica replica;
+  std::string subject;  // such as "the vote in " + ToString(loglet)
+};
+inline std::string SealSubject(const LogletId& loglet) { return "the seal of " + ToString(loglet); }
 
 // A replica has begun to lead.
 struct Election {
@@ -72,6 +92,16 @@ class Inspector {
   virtual void OnElected(const Election& election) = 0;
   // Only the library calls it.
   virtual void OnAcknowledged(Acknowledgement batch) = 0;
+  // Only the library calls these two. They fail the run unless a power failure would leave the
+  // batch on its promised replicas, or the seal on a replica of every write quorum.
+  virtual void OnDelivered(Acknowledgement /*batch*/) {}
+  virtual void OnSealed(const SealedLoglet& /*sealed*/) {}
+  // A replica answers with a promise. Fails the run unless `stored`, which its journal holds
+  // durably, keeps it.
+  virtual void OnPromised(const Promiser& /*who*/, const Promise& /*answered*/,
+                          const Promise& /*stored*/) {}
+  // A replica has loaded its state. Fails the run unless that keeps its last answered promise.
+  virtual void OnRecovered(const Promiser& /*who*/, const Promise& /*held*/) {}
 
  private:
   virtual bool IsCheckDue(size_t bytes) = 0;

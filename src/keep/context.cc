@@ -16,7 +16,7 @@ constexpr Duration kClockJump = std::chrono::seconds(1);
 constexpr Duration kRecordPatience = std::chrono::seconds(10);
 
 Task<Status> CheckRecordAt(virtuallog::SharedLog* log, Lsn lsn) {
-  std::unique_ptr<virtuallog::Reader> reader = log->NewReader(lsn);
+  std::unique_ptr<virtuallog::Reader> reader = log->NewUncheckedReader(lsn);
   reader->set_read_bytes(1);
   StatusOr<virtuallog::ReadItem> item =
       co_await reader->Fetch(log->env().scheduler().Now() + kRecordPatience);

@@ -15,7 +15,7 @@ constexpr Duration kReadPatience = std::chrono::seconds(30);
 class LiveLog final : public LogSource {
  public:
   LiveLog(virtuallog::SharedLog* log, std::optional<Lsn> tail)
-      : log_(log), reader_(log->NewReader(Lsn())), tail_(tail) {}
+      : log_(log), reader_(log->NewUncheckedReader(Lsn())), tail_(tail) {}
 
   SegmentIndex born() const override { return log_->known_chain()->born(); }
 
@@ -52,7 +52,7 @@ class LiveLog final : public LogSource {
     }
   }
 
-  void Seek(Lsn to) override { reader_ = log_->NewReader(to); }
+  void Seek(Lsn to) override { reader_ = log_->NewUncheckedReader(to); }
 
  private:
   virtuallog::SharedLog* log_;

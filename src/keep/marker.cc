@@ -54,7 +54,7 @@ Task<Status> Marker::Count() {
     sizes_.all.assign(1, *counted_);
   }
   if (!counts_all_) counted_->lsn = std::max(counted_->lsn, keeping.evicted);
-  std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(counted_->lsn);
+  std::unique_ptr<virtuallog::Reader> reader = log_.NewUncheckedReader(counted_->lsn);
   async::Scheduler& scheduler = context_.env.scheduler();
   Instant until = scheduler.Now() + kCountFor;
   while (counting() && scheduler.Now() < until) {

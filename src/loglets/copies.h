@@ -163,6 +163,9 @@ struct Rehomed {
   uint32_t least_copies = 0;  // the flag from now on; 0: as many copies as the kind promises
   uint64_t bytes = 0;         // of bodies, that were copied now
   std::string what;           // who left and who came, for people; "" if nobody did
+  // No reachable replica has some of the records. The move has copied the others, and given up no
+  // copy.
+  bool has_losses = false;
 };
 
 }  // namespace vlog::loglets

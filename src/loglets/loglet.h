@@ -155,6 +155,15 @@ class Loglet {
   // that it does not hold up a close.
   virtual bool ends_waits() const { return false; }
   virtual void EndWaits() {}
+
+  // Optional, for a type whose Read() can miss a trim by another handle. Afterwards TrimHint()
+  // covers every trim that had returned at `since`, as far as the reachable replicas know.
+  virtual Task<void> RefreshTrimHint(Instant /*since*/) { co_return; }
+
+  // For a type whose Seal() can set Sealed::least_copies. The highest tail that a reachable replica
+  // knows to be committed, regardless of the end that the loglet was opened with. It may return as
+  // soon as that is `wanted`. A Trim() up to the result must not raise what later calls return.
+  virtual Task<Offset> FindCommitted(Offset /*wanted*/) { co_return Offset(); }
 };
 
 }  // namespace vlog::loglets

@@ -38,6 +38,11 @@ size_t DefaultMembers(const Policy& policy, size_t min_in_sync) {
   return !named && min_in_sync == kMostDefaultCopies / 2 + 1 ? kMostDefaultCopies : kUsualCopies;
 }
 
+size_t DefaultMinInSync(const Policy& policy) {
+  const size_t replicas = policy.copies > 0 ? policy.copies : kUsualCopies;
+  return std::max(replicas - 1, replicas / 2 + 1);
+}
+
 std::span<const Needs> GroupsNeeded(const Needs& needs, Operation operation) {
   // The first part orders the records, so it alone decides where they begin and end.
   const bool all = operation == Operation::kAppend || operation == Operation::kRead;

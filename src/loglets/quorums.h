@@ -34,6 +34,9 @@ std::span<const Needs> GroupsNeeded(const Needs& needs, Operation operation);
 // How many members an in-sync set with this minimum grows to if its policy names no number. A
 // minimum of 3 is the majority of the five replicas that a log has by default.
 size_t DefaultMembers(const Policy& policy, size_t min_in_sync);
+// The minimum of an in-sync set whose policy names none: all but one of its intended replicas, and
+// at least their majority.
+size_t DefaultMinInSync(const Policy& policy);
 
 using IsAvailable = std::function<bool(const NodeLife&)>;
 

@@ -40,6 +40,8 @@ struct Remains {
   std::optional<std::vector<RecordId>> undecided = {};
   // Of a type with elections: the highest term, or round of a ballot, that it has stored.
   std::optional<uint64_t> term = {};
+  // Of such a type: whether it has stored the entry that seals the loglet, decided or not.
+  std::optional<bool> has_seal = {};
 };
 
 // Offsets of the records that some streams of one loglet hold together.

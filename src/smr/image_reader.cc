@@ -21,7 +21,7 @@ ImageReader::ImageReader(virtuallog::SharedLog& log, ImageSearch& search)
       if (!Take(record)) next = end = at;
     });
   }
-  reader_ = log.NewReader(next);
+  reader_ = ContinueAt(log, next);
   reader_->set_expected_end(claim_.end);
 }
 

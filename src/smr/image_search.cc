@@ -19,6 +19,12 @@ constexpr size_t kMostVerdicts = 256;
 
 }  // namespace
 
+std::unique_ptr<virtuallog::Reader> ContinueAt(virtuallog::SharedLog& log, Lsn from) {
+  std::unique_ptr<virtuallog::Reader> reader = log.NewReader(from);
+  reader->set_continues();
+  return reader;
+}
+
 Task<StatusOr<virtuallog::ReadItem>> NextItem(virtuallog::SharedLog& log,
                                               virtuallog::Reader* reader) {
   async::Scheduler& scheduler = log.env().scheduler();
@@ -44,7 +50,7 @@ Task<StatusOr<Lsn>> LearnTail(virtuallog::SharedLog& log, const std::function<bo
 }
 
 Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit) {
-  std::unique_ptr<virtuallog::Reader> reader = log.NewReader(from);
+  std::unique_ptr<virtuallog::Reader> reader = ContinueAt(log, from);
   reader->set_expected_end(to);
   while (reader->position() < to) {
     StatusOr<virtuallog::ReadItem> item = co_await NextItem(log, reader.get());
@@ -119,7 +125,7 @@ Task<StatusOr<ImageSearch::StepResult>> ImageSearch::Step(Lsn begin, bool probes
     }
     records.emplace(at, record);
   };
-  std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(begin);
+  std::unique_ptr<virtuallog::Reader> reader = ContinueAt(log_, begin);
   reader->set_expected_end(read_.begin);
   reader->set_read_bytes(kProbeBytes);
   while (reader->position() < read_.begin) {
@@ -215,8 +221,9 @@ Task<Status> ImageSearch::Find(Lsn tail) {
       co_return searched;
     trim_point = survey_.trim_point;
     StatusOr<Lsn> now = co_await LearnTail(log_);
+    if (now.ok()) now = co_await log_.FindFirstHidden(*now);
     VLOG_CO_RETURN_IF_ERROR(now);
-    if (*now == tail) co_return searched;
+    if (*now <= tail) co_return searched;
     tail = *now;
   }
 }

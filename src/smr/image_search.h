@@ -21,6 +21,8 @@ using Visit = std::function<void(Lsn at, std::string_view record)>;
 // Shows [from, to) to `visit`, which outlives the call; what is trimmed or lost is left out.
 // REQUIRES: the log had reached `to`. kCancelled: the log closes.
 Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit);
+// A replica checks for trims once, when it starts, so its readers do not.
+std::unique_ptr<virtuallog::Reader> ContinueAt(virtuallog::SharedLog& log, Lsn from);
 // Retries transient errors. kCancelled: the log closes.
 Task<StatusOr<virtuallog::ReadItem>> NextItem(virtuallog::SharedLog& log,
                                               virtuallog::Reader* reader);

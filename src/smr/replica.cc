@@ -143,8 +143,11 @@ Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& l
   VLOG_CO_RETURN_IF_ERROR(threads);
   async::TaskGroup beside(impl->scheduler);
   if (!impl->reads_only()) beside.Spawn(Impl::CheckClockAtStart(impl));
+  if (!options.only_status) beside.Spawn(log.CheckTrims());
   StatusOr<Lsn> tail = co_await log.CheckTail();
   co_await beside.Join();
+  // Trims ask for the status, and must not wait for a repair.
+  if (tail.ok() && options.only_status) tail = co_await log.FindFirstHidden(*tail);
   VLOG_CO_RETURN_IF_ERROR(tail);
   impl->on_thread = std::move(on_thread);
   if (impl->stored != nullptr)

@@ -1,3 +1,4 @@
+#include "smr/image_search.h"
 #include "smr/replica_impl.h"
 
 #include <algorithm>
@@ -105,7 +106,7 @@ Task<void> Replica::Impl::Follow(Self self, Lsn tail) {
   self->opened = true;
   if (!self->ended()) self->Progress();  // a store may hold all of the log
   if (!self->ended()) self->Apply();
-  std::unique_ptr<virtuallog::Reader> reader = self->log.NewReader(self->place().position);
+  std::unique_ptr<virtuallog::Reader> reader = ContinueAt(self->log, self->place().position);
   env::Retry retry(self->log.env(), &self->moved);
   const auto stop_on_error = [&self](const Status& result) {
     // A store that has failed is opened again.
@@ -121,7 +122,7 @@ Task<void> Replica::Impl::Follow(Self self, Lsn tail) {
       continue;
     }
     self->Upkeep();
-    if (std::exchange(self->rewound, false)) reader = self->log.NewReader(self->place().position);
+    if (std::exchange(self->rewound, false)) reader = ContinueAt(self->log, self->place().position);
     Status more = co_await FollowOnce(self, reader.get());
     if (self->ended()) break;
     if (more.ok()) retry.Reset();

@@ -18,11 +18,15 @@ constexpr int kMostChecks = 4 * kChecksPerTrip;
 }  // namespace
 
 Task<Status> Replica::Impl::Await(async::Event* event, CallLimit limit) {
-  if (limit.cancelled == nullptr) co_return co_await event->Wait(limit.deadline);
-  if ((*limit.cancelled)()) co_return absl::CancelledError("the call was cancelled");
-  const Instant until = std::min(limit.deadline, scheduler.Now() + kLook);
-  Status waited = co_await event->Wait(until);
-  co_return absl::IsDeadlineExceeded(waited) && until < limit.deadline ? absl::OkStatus() : waited;
+  const bool cancels = limit.cancelled != nullptr;
+  if (cancels && (*limit.cancelled)()) co_return absl::CancelledError("the call was cancelled");
+  const Instant until =
+      cancels ? std::min(limit.deadline, scheduler.Now() + kLook) : limit.deadline;
+  const Status waited = co_await event->Wait(until);
+  if (!absl::IsDeadlineExceeded(waited)) co_return waited;
+  if (until < limit.deadline) co_return absl::OkStatus();
+  const std::string repair = ended() ? "" : log.DescribeRepairAt(place().position);
+  co_return repair.empty() ? waited : absl::DeadlineExceededError(repair);
 }
 
 Task<Status> Replica::Impl::SyncWithin(Self self, Duration age, CallLimit limit) {

@@ -108,7 +108,7 @@ Task<StatusOr<StorePlace>> Replica::Impl::Open(Self self) {
 
 Task<StatusOr<StoreFacts::Origin>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
   Lsn at(self->published.position.value() - 1);
-  std::unique_ptr<virtuallog::Reader> reader = self->log.NewReader(at);
+  std::unique_ptr<virtuallog::Reader> reader = ContinueAt(self->log, at);
   reader->set_read_bytes(1);
   StatusOr<virtuallog::ReadItem> item =
       absl::UnavailableError("the last applied entry has not been read yet");

@@ -3,6 +3,7 @@
 #define VLOG_STORE_LOG_SESSION_H_
 
 #include <atomic>
+#include <map>
 #include <memory>
 
 #include "virtuallog/log_store.h"
@@ -26,6 +27,8 @@ struct LogSession {
   const bool& closed;  // the store is
   std::unique_ptr<virtuallog::Appender> appender;
   std::weak_ptr<virtuallog::SharedLog> use;
+  // Where recent reads have ended, and when. A read from there belongs to the same reader.
+  std::multimap<Lsn, Instant> read_ends = {};
 };
 // Holds the session's log.
 using HeldSession = std::shared_ptr<LogSession>;

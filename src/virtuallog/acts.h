@@ -33,8 +33,6 @@ class Acts {
   // Reconfigurer::Help(), kUnavailable also for somebody who may only read, while the log waits for
   // a writer.
   virtual Task<Status> Help(std::string log, SegmentIndex sealed_segment) = 0;
-  // AwaitCopies().
-  virtual Task<StatusOr<bool>> AwaitCopies(std::string log, SegmentIndex segment) = 0;
   // Reconfigurer::Reconfigure().
   virtual Task<Status> Reconfigure(std::string log, ReconfigureRequest request) = 0;
   // Makes the log if there is none. `kind`: of its first segment.

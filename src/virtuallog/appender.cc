@@ -192,12 +192,9 @@ void Appender::Take(Answer answer) {
 void Appender::ShowAcknowledged(const Segment& segment, SeqNo first, Offset offset,
                                 bool after_seal) {
   if (env::Inspector* inspector = context_.env().inspector()) {
-    inspector->OnAcknowledged({{context_.log(), segment.index, segment.made.id},
-                               segment.made.kind,
-                               segment.made.params,
-                               offset,
-                               {core_.writer(), first},
-                               after_seal});
+    env::Acknowledgement batch = context_.ToInspect(segment, offset, {core_.writer(), first});
+    batch.after_seal = after_seal;
+    inspector->OnAcknowledged(std::move(batch));
   }
 }
 

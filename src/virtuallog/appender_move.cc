@@ -5,7 +5,7 @@
 #include "virtuallog/appender.h"
 #include "virtuallog/check_tail.h"
 #include "virtuallog/find_batches.h"
-#include "virtuallog/rehomer.h"
+#include "virtuallog/hidden_records.h"
 
 namespace vlog::virtuallog {
 namespace {

@@ -1,5 +1,7 @@
 #include "virtuallog/consumer_log.h"
 
+#include <algorithm>
+
 #include "base/coding.h"
 #include "base/state_record.h"
 
@@ -10,10 +12,15 @@ constexpr std::string_view kConsumerInfix = ".consumer.";
 constexpr uint8_t kStateFormat = 1;
 constexpr Duration kStateReadTimeout = std::chrono::seconds(5);
 
+// What a scan may use. A holder acts on the state that it reads, whereas a trim only spares what a
+// hidden state may still need.
+enum class States { kVisible, kAll, kLowestCursor };
+
 // Reads the first records from `from` on, or with `whole` all below the tail. kOutOfRange: they
 // were trimmed meanwhile.
-Task<Status> ScanStates(SharedLog* log, Lsn from, bool whole, LastState* last) {
-  std::unique_ptr<Reader> reader = log->NewReader(from);
+Task<Status> ScanStates(SharedLog* log, Lsn from, bool whole, States states, LastState* last) {
+  std::unique_ptr<Reader> reader =
+      states == States::kVisible ? log->NewReader(from) : log->NewUncheckedReader(from);
   if (!whole) reader->set_read_bytes(1);
   do {
     Instant deadline = log->env().scheduler().Now() + kStateReadTimeout;
@@ -31,6 +38,13 @@ Task<Status> ScanStates(SharedLog* log, Lsn from, bool whole, LastState* last) {
         StatusOr<ConsumerState> state = DecodeState(record);
         if (absl::IsDataLoss(state.status())) decoded = state.status();
         if (!state.ok()) return;
+        if (states == States::kLowestCursor && last->state) {
+          // A cursor of an earlier source log holds nothing back.
+          if (state->source_born == last->state->source_born)
+            state->cursor = std::min(state->cursor, last->state->cursor);
+          last->state = *std::move(state);
+          return;
+        }
         last->state = *std::move(state);
         last->at = lsn;
         last->id = {run.first_id.writer, run.first_id.seq + (lsn - run.begin)};
@@ -42,20 +56,20 @@ Task<Status> ScanStates(SharedLog* log, Lsn from, bool whole, LastState* last) {
 }
 
 // The holder trims up to a state, so the first record tells whether the log is a consumer's.
-Task<Status> ScanFromTrimPoint(SharedLog* log, LastState* last) {
+Task<Status> ScanFromTrimPoint(SharedLog* log, States states, LastState* last) {
   StatusOr<Lsn> first = co_await log->TrimPoint();
   VLOG_CO_RETURN_IF_ERROR(first);
   if (*first >= last->tail)
     co_return absl::OutOfRangeError(
         "the consumer's state was trimmed from the log that stores its cursor");
-  Status scanned = co_await ScanStates(log, *first, /*whole=*/false, last);
+  Status scanned = co_await ScanStates(log, *first, /*whole=*/false, states, last);
   if (!scanned.ok() || !last->state) co_return scanned;
-  co_return co_await ScanStates(log, *first, /*whole=*/true, last);
+  co_return co_await ScanStates(log, *first, /*whole=*/true, states, last);
 }
 
 // Of the first record from `lsn` on that is not trimmed, if that is below `tail`.
 Task<StatusOr<bool>> IsStateAt(SharedLog* log, Lsn lsn, Lsn tail) {
-  std::unique_ptr<Reader> reader = log->NewReader(lsn);
+  std::unique_ptr<Reader> reader = log->NewUncheckedReader(lsn);
   reader->set_read_bytes(1);
   bool found = false;
   for (bool trimmed = true; trimmed && reader->position() < tail;) {
@@ -71,6 +85,44 @@ Task<StatusOr<bool>> IsStateAt(SharedLog* log, Lsn lsn, Lsn tail) {
           [&](Lsn, std::string_view record) { found |= ProgressOfState(record).has_value(); });
   }
   co_return found;
+}
+
+// Sets `last` to the newest state below its tail, which is not 0.
+Task<Status> ScanNewest(SharedLog* log, States states, LastState* last) {
+  const Status read =
+      co_await ScanStates(log, Lsn(last->tail.value() - 1), /*whole=*/false, states, last);
+  if (!read.ok() || last->state) co_return read;
+  co_return co_await ScanFromTrimPoint(log, states, last);
+}
+
+// The hidden states may be repaired or lost, so each of them and the one before them may count.
+Task<Status> ScanHeld(SharedLog* log, LastState* last) {
+  const Lsn tail = last->tail;
+  const StatusOr<Lsn> hidden = co_await log->FindFirstHidden(tail);
+  VLOG_CO_RETURN_IF_ERROR(hidden);
+  Status read;
+  last->tail = *hidden;
+  if (*hidden > Lsn()) read = co_await ScanNewest(log, States::kAll, last);
+  last->tail = tail;
+  if (*hidden == tail || !(read.ok() || absl::IsOutOfRange(read))) co_return read;
+  co_return co_await ScanStates(log, *hidden, /*whole=*/true, States::kLowestCursor, last);
+}
+
+Task<StatusOr<LastState>> ReadState(SharedLog* log, bool for_trim) {
+  std::optional<Lsn> trimmed_at;
+  for (;;) {
+    StatusOr<Lsn> tail = co_await log->CheckTail();
+    VLOG_CO_RETURN_IF_ERROR(tail);
+    LastState last;
+    last.tail = *tail;
+    // Empty, or trimmed up to its tail by hand.
+    if (*tail == Lsn() || trimmed_at == *tail) co_return last;
+    Task<Status> scan = for_trim ? ScanHeld(log, &last) : ScanNewest(log, States::kVisible, &last);
+    const Status read = co_await std::move(scan);
+    if (read.ok()) co_return last;
+    if (!absl::IsOutOfRange(read)) co_return read;
+    trimmed_at = *tail;
+  }
 }
 
 }  // namespace
@@ -157,20 +209,11 @@ StatusOr<ConsumerState> DecodeState(std::string_view record) {
 }
 
 Task<StatusOr<LastState>> ReadLastState(SharedLog& log) {
-  std::optional<Lsn> trimmed_at;
-  for (;;) {
-    StatusOr<Lsn> tail = co_await log.CheckTail();
-    VLOG_CO_RETURN_IF_ERROR(tail);
-    LastState last;
-    last.tail = *tail;
-    // Empty, or trimmed up to its tail by hand.
-    if (*tail == Lsn() || trimmed_at == *tail) co_return last;
-    Status read = co_await ScanStates(&log, Lsn(tail->value() - 1), /*whole=*/false, &last);
-    if (read.ok() && !last.state) read = co_await ScanFromTrimPoint(&log, &last);
-    if (read.ok()) co_return last;
-    if (!absl::IsOutOfRange(read)) co_return read;
-    trimmed_at = *tail;
-  }
+  return ReadState(&log, /*for_trim=*/false);
+}
+
+Task<StatusOr<LastState>> ReadHeldState(SharedLog& log) {
+  return ReadState(&log, /*for_trim=*/true);
 }
 
 }  // namespace vlog::virtuallog

@@ -76,6 +76,9 @@ Task<StatusOr<bool>> HoldsState(SharedLog& log, Lsn tail);
 
 // The newest state, linearizably. Stray records after it are skipped. The log outlives the task.
 Task<StatusOr<LastState>> ReadLastState(SharedLog& log);
+// The same for a trim, which waits for no repair. If states are hidden, the cursor is the lowest of
+// theirs and the last visible one's, and `at` is the position of the oldest of these.
+Task<StatusOr<LastState>> ReadHeldState(SharedLog& log);
 
 }  // namespace vlog::virtuallog
 

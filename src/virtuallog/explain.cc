@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "virtuallog/reader.h"
+#include "virtuallog/trim_check.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -82,8 +83,11 @@ void TakeItem(const ReadItem& item, Explanation* explanation) {
 
 // A record below the tail: whether a reader gets it.
 Task<void> ReadIt(LogContext& context, Reconfigurer& reconfigurer, Explanation* explanation) {
+  (void)co_await TrimCheck::Await(
+      TrimCheck::Begin(context, explanation->lsn, context.env().scheduler().Now()));
   Reader reader(context, reconfigurer, explanation->lsn);
   reader.set_read_bytes(1);
+  reader.set_unchecked();
   Instant deadline = context.env().scheduler().Now() + context.round_trip().Nested(kExplainTimeout);
   StatusOr<ReadItem> item = co_await reader.Fetch(deadline);
   if (item.ok()) {

@@ -25,7 +25,7 @@ Task<StatusOr<bool>> EndsWithMachine(SharedLog* log, Lsn first, Lsn tail, bool p
   for (uint64_t count = 1; to > first && count <= kRecentRecords && bytes < kRecentBytes / 4;
        count *= 4) {
     Lsn from(tail.value() - std::min(tail - first, count));
-    std::unique_ptr<Reader> reader = log->NewReader(from);
+    std::unique_ptr<Reader> reader = log->NewUncheckedReader(from);
     if (count == 1) reader->set_read_bytes(1);
     while (reader->position() < to && bytes < kRecentBytes) {
       StatusOr<ReadItem> item = co_await ReadItemOf(*reader, deadline, patient || to == tail);
@@ -46,7 +46,7 @@ Task<StatusOr<bool>> EndsWithMachine(SharedLog* log, Lsn first, Lsn tail, bool p
 }
 
 Task<StatusOr<FirstRecord>> ReadFirst(SharedLog* log, Lsn end, Instant deadline, bool patient) {
-  std::unique_ptr<Reader> reader = log->NewReader(Lsn());
+  std::unique_ptr<Reader> reader = log->NewUncheckedReader(Lsn());
   reader->set_read_bytes(1);
   FirstRecord first;
   while (first.trim_point < end) {

@@ -34,7 +34,7 @@ struct MonitorOptions {
   // can take its place (Absences).
   Duration replace_after = std::chrono::seconds(10);
   // A sealed segment's server that has been away for so long is replaced as well; its records are
-  // copied. A segment that was sealed with too few of them gets what is missing at once.
+  // copied. A segment with hidden records does not wait for that.
   Duration rehome_after = std::chrono::minutes(5);
   Duration rehome_look_every = std::chrono::seconds(1);
   // Who may take the place; null: nobody.

@@ -2,8 +2,12 @@
 
 #include <algorithm>
 #include "async/timer.h"
+#include "base/backoff.h"
 #include "base/user_text.h"
+#include "env/inspector.h"
+#include "virtuallog/hidden_records.h"
 #include "virtuallog/read_aheads.h"
+#include "virtuallog/trim_check.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -87,15 +91,31 @@ Task<StatusOr<ReadItem>> Reader::Read(Instant deadline, Instant transfer_deadlin
   transfer_deadline_ = transfer_deadline;
   stops_waiting_ = false;
   Reading reading(reading_);
+  if (checks_trims_ && trim_check_ == nullptr && !context_.closing())
+    trim_check_ = TrimCheck::Begin(context_, next_, started_at_);
   for (;;) {
+    const Lsn begin = next_;
     StatusOr<std::optional<ReadItem>> tried = co_await TryNext(deadline, What::kRead);
     if (!tried.ok() || tried->has_value()) context_.outage().Read(tried.status());
     if (!tried.ok()) co_return ForCaller(tried.status());
-    if (tried->has_value()) co_return **std::move(tried);
-    if (!behind_since_ && context_.env().scheduler().Now() >= deadline) {
-      co_return absl::DeadlineExceededError("no record to read before the deadline");
+    if (tried->has_value() && trim_check_ != nullptr) {
+      checks_trims_ = false;
+      const Lsn doubtful = co_await TrimCheck::Await(std::exchange(trim_check_, nullptr));
+      const std::optional<Gap>& gap = (*tried)->gap;
+      if (begin < doubtful && (!gap || gap->why != Gap::Why::kTrimmed)) {
+        next_ = begin;
+        continue;
+      }
     }
+    if (tried->has_value()) co_return **std::move(tried);
+    if (!behind_since_ && context_.env().scheduler().Now() >= deadline)
+      co_return TimedOut("no record to read before the deadline");
   }
+}
+
+Status Reader::TimedOut(const char* otherwise) const {
+  const std::string repair = shows_hidden_ ? "" : DescribeRepairAt(context_, next_);
+  return absl::DeadlineExceededError(repair.empty() ? otherwise : repair);
 }
 
 Task<Status> Reader::AwaitMore(Instant deadline) {
@@ -105,14 +125,14 @@ Task<Status> Reader::AwaitMore(Instant deadline) {
     StatusOr<std::optional<ReadItem>> tried = co_await TryNext(deadline, What::kLook);
     if (!tried.ok()) co_return ForCaller(tried.status());
     if (tried->has_value()) co_return absl::OkStatus();
-    if (stops_waiting_ || context_.env().scheduler().Now() >= deadline) {
-      co_return absl::DeadlineExceededError("no new record before the deadline");
-    }
+    if (stops_waiting_ || context_.env().scheduler().Now() >= deadline)
+      co_return TimedOut("no new record before the deadline");
   }
 }
 
 void Reader::StopWaiting() {
   stops_waiting_ = true;
+  if (repair_pause_ > Duration(0)) context_.news().NotifyAll();
   if (ahead_ != nullptr) ahead_->changed().NotifyAll();
   if (const auto loglet = std::exchange(polled_, {}).lock()) loglet->EndWaits();
 }
@@ -130,6 +150,8 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   if (chain->deleted()) co_return context_.Deleted();
   // The loglets may not know of a trim of an archived log.
   if (chain->archive() != nullptr) context_.WatchSoon();
+  if (const Lsn point = context_.told_trim_point(); next_ < point && !loglets_only_)
+    co_return std::optional(what == What::kLook ? ReadItem() : TakeGap(point, Gap::Why::kTrimmed));
   if (Lsn first = LogletsFrom(*chain); next_ < first) {
     if (what == What::kLook) co_return std::optional<ReadItem>(ReadItem());
     if (chain->archive() != nullptr && !loglets_only_) first = chain->keeping()->floor;
@@ -154,6 +176,22 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   std::optional<Lsn> end = chain->EndOf(segment.index);
   Offset limit = end ? Offset(*end - segment.base) : loglet->TailHint();
   Offset at(next_ - segment.base);
+  // The segment may have been sealed or dropped during the opening, so the newest chain counts.
+  if (segment.least_copies > 0 && context_.chain()->Find(segment.index) == nullptr)
+    co_return std::optional<ReadItem>();
+  const bool hides = !shows_hidden_ && !HasCopies(context_, segment.index);
+  if (hides) {
+    context_.WatchSoon();
+    // The replicas are asked only now and then, but at once if the chain has changed.
+    if (context_.env().scheduler().Now() < repair_look_at_ && context_.version() == repair_version_)
+      co_return co_await AwaitRepair(nullptr, segment, deadline, what);
+    repair_version_ = context_.version();
+    const Offset committed = co_await loglet->FindCommitted(at + 1);
+    limit = std::min(limit, committed);
+    if (at >= limit) co_return co_await AwaitRepair(loglet, segment, deadline, what);
+  }
+  repair_pause_ = Duration(0);
+  repair_look_at_ = Instant();
   // What follows here stands in a chain that cannot be read.
   if (at >= limit && absl::IsDataLoss(context_.broken())) co_return context_.broken();
   if (at < limit) quiet_since_.reset();
@@ -163,13 +201,13 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   if (loglet->pushes() && (at >= limit || ahead_ != nullptr)) context_.WatchSoon();
   // Reads of single batches need no read-ahead. No news of a chain that came during the opening
   // would end a wait.
-  const bool pushes = loglet->pushes() && !loglets_only_ &&
+  const bool pushes = loglet->pushes() && !loglets_only_ && !hides &&
                       (read_bytes_ > 1 || at >= limit || ahead_ != nullptr) &&
                       chain == context_.chain() && transfer_ == nullptr;
   if (pushes && ahead_ == nullptr) ahead_ = context_.read_aheads().Lend(next_);
   if (pushes) ahead_->Follow(segment, loglet, at, limit, expected_end_);
   if (pushes && at < limit && ahead_->has_batches())
-    co_return std::optional(TakeBatches(ahead_->Take(read_bytes_), segment.base, limit));
+    co_return std::optional(TakeBatches(ahead_->Take(read_bytes_), segment, limit));
   if (stops_waiting_) co_return std::optional<ReadItem>();
   Status waited;
   if (pushes && ahead_->subscribed()) {
@@ -286,7 +324,8 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::ReadArchive() {
 }
 
 Task<StatusOr<std::optional<ReadItem>>> Reader::ReadSegment(std::shared_ptr<loglets::Loglet> loglet,
-                                                            Segment segment, Offset limit) {
+                                                            Segment segment, Offset limit,
+                                                            bool only_gap) {
   Offset at(next_ - segment.base);
   StatusOr<loglets::ReadResult> read = co_await ReadLoglet(loglet, at, limit);
   if (absl::IsOutOfRange(read.status())) {
@@ -308,11 +347,14 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::ReadSegment(std::shared_ptr<logl
     Lsn lost_end = segment.base + std::min(read->lost_end, limit).value();
     co_return std::optional<ReadItem>(TakeGap(lost_end, Gap::Why::kDataLoss));
   }
+  if (only_gap) co_return std::nullopt;
   if (ahead_ != nullptr) ahead_->Polled(read->batches, segment.base);
-  co_return std::optional(TakeBatches(std::move(read->batches), segment.base, limit));
+  co_return std::optional(TakeBatches(std::move(read->batches), segment, limit));
 }
 
-ReadItem Reader::TakeBatches(std::vector<loglets::StoredBatch> batches, Lsn base, Offset limit) {
+ReadItem Reader::TakeBatches(std::vector<loglets::StoredBatch> batches, const Segment& segment,
+                             Offset limit) {
+  const Lsn base = segment.base;
   ReadItem item;
   item.runs.reserve(batches.size());
   for (loglets::StoredBatch& stored : batches) {
@@ -326,6 +368,13 @@ ReadItem Reader::TakeBatches(std::vector<loglets::StoredBatch> batches, Lsn base
     run.body = std::move(stored.batch.body);
     next_ = run.end;
     item.runs.push_back(std::move(run));
+  }
+  env::Inspector* inspector = context_.env().inspector();
+  if (inspector != nullptr && !shows_hidden_ && !item.runs.empty()) {
+    // The last batch is the one with the fewest copies.
+    const loglets::StoredBatch& last = batches[item.runs.size() - 1];
+    inspector->OnDelivered(context_.ToInspect(segment, last.first,
+                                              {last.batch.header.writer, last.batch.header.first}));
   }
   return item;
 }

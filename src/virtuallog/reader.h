@@ -12,6 +12,7 @@
 namespace vlog::virtuallog {
 
 class ReadAhead;
+class TrimCheck;
 
 // Positions that cannot be read: [begin, end).
 struct Gap {
@@ -28,7 +29,8 @@ struct ReadItem {
 };
 
 // Never skips, never repeats, never shows what lies beyond a segment's end in the chain, what is
-// not committed, or what lies below a trim point it has seen.
+// not committed, or what lies below a trim point it has seen. It waits at records that a seal has
+// left with too few copies (hidden_records.h), and sees the trims before its start (trim_check.h).
 //
 // Thread rule: the Env's executor; one Next() or AwaitMore() at a time. The SharedLog outlives it.
 class Reader {
@@ -36,7 +38,12 @@ class Reader {
   // With `loglets_only`, for the archiver: records that are trimmed but not evicted are shown, and
   // evicted ones are a gap.
   Reader(LogContext& context, Reconfigurer& reconfigurer, Lsn from, bool loglets_only = false)
-      : context_(context), reconfigurer_(reconfigurer), next_(from), loglets_only_(loglets_only) {}
+      : context_(context),
+        reconfigurer_(reconfigurer),
+        next_(from),
+        loglets_only_(loglets_only),
+        shows_hidden_(loglets_only),
+        checks_trims_(!loglets_only) {}
 
   // What follows, beginning at position(); waits for it. kDeadlineExceeded: nothing by then.
   // kFailedPrecondition: the log has ended and all of it was read. kNotFound: it was deleted.
@@ -61,6 +68,13 @@ class Reader {
   void set_read_bytes(size_t bytes) { read_bytes_ = bytes; }
   // The caller will stop at about this position, so little is read ahead beyond it.
   void set_expected_end(Lsn end) { expected_end_ = end; }
+  // It goes on for an earlier reader of the caller, so its first read does not check for trims.
+  void set_continues() { checks_trims_ = false; }
+  // Internal; see SharedLog::NewUncheckedReader().
+  void set_unchecked() {
+    checks_trims_ = false;
+    shows_hidden_ = true;
+  }
 
  private:
   // Only looking it returns an empty item instead of what it would read.
@@ -70,14 +84,22 @@ class Reader {
   Task<StatusOr<loglets::ReadResult>> ReadLoglet(std::shared_ptr<loglets::Loglet> loglet,
                                                  Offset from, Offset to);
   Task<StatusOr<std::optional<ReadItem>>> TryNext(Instant deadline, What what);
+  // At a hidden record: its gap if it is lost, and otherwise nothing after a wait for the chain.
+  // Without `loglet` it only waits.
+  Task<StatusOr<std::optional<ReadItem>>> AwaitRepair(std::shared_ptr<loglets::Loglet> loglet,
+                                                      Segment segment, Instant deadline, What what);
+  // The error of a wait that has timed out.
+  Status TimedOut(const char* otherwise) const;
   // `behind`: the next record is known to be committed.
   Task<Status> AwaitPush(Instant deadline, bool behind);
   // Waits for the tail without a subscription.
   Task<Status> Poll(std::shared_ptr<loglets::Loglet> loglet, Segment segment, Instant deadline);
-  ReadItem TakeBatches(std::vector<loglets::StoredBatch> batches, Lsn base, Offset limit);
+  ReadItem TakeBatches(std::vector<loglets::StoredBatch> batches, const Segment& segment,
+                       Offset limit);
   // These two return no item if the chain has moved on, so that the caller decides again.
   Task<StatusOr<std::optional<ReadItem>>> ReadSegment(std::shared_ptr<loglets::Loglet> loglet,
-                                                      Segment segment, Offset limit);
+                                                      Segment segment, Offset limit,
+                                                      bool only_gap = false);
   Task<StatusOr<std::optional<ReadItem>>> ReadArchive();
   // Below it, the chain says that the loglets are not to be read.
   Lsn LogletsFrom(const Chain& chain) const;
@@ -90,6 +112,13 @@ class Reader {
   Reconfigurer& reconfigurer_;
   Lsn next_;
   bool loglets_only_;
+  bool shows_hidden_;
+  bool checks_trims_;  // before it returns its first record
+  Instant started_at_ = context_.env().scheduler().Now();
+  std::shared_ptr<TrimCheck> trim_check_;
+  Duration repair_pause_{0};  // between two looks at the replicas, while the next record is hidden
+  Instant repair_look_at_;
+  Version repair_version_;                  // of the chain at the last of them
   env::Retry retry_ = context_.NewRetry();  // of the archive
   size_t read_bytes_ = 1 << 20;
   // While nothing comes: since when, or since the tail was checked; and until the next check.

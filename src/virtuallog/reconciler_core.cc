@@ -13,6 +13,8 @@ namespace {
 using loglets::Inventory;
 using loglets::NodeLife;
 
+constexpr char kSealedWithFew[] = "too few replicas were up when it was sealed";
+
 bool IsListed(const std::vector<NodeId>& nodes, NodeId node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
@@ -74,6 +76,13 @@ void FindProblems(const Target& target, const SegmentState& segment, const Clust
     std::string zone = loglets::FindFatalZone(cluster.zones, segment.needs).value_or("");
     problems->push_back({Fault::kZone, loglets::FatalZoneText(zone)});
   }
+  // An in-sync set that began on fewer nodes, or with an earlier default, has a minority's minimum.
+  const loglets::Policy& policy = target.policy;
+  const bool by_default = policy.least_copies == 0 &&
+                          (policy.write_quorum == 0 || policy.write_quorum >= target.replicas);
+  if (!segment.end && by_default && segment.needs.min_in_sync == 1 && count > 1 &&
+      loglets::DefaultMinInSync(policy) > 1)
+    problems->push_back({Fault::kLowQuorum, "its minimum in-sync set is 1 and not 2"});
   bool fixed_quorum = !segment.end && segment.needs.min_in_sync == 0;
   if (fixed_quorum && segment.needs.acknowledging() < target.policy.write_quorum) {
     problems->push_back(
@@ -209,9 +218,33 @@ std::optional<Step> StepForActive(const Target& target, const loglets::Needs& ne
   return Step{hole->fault, std::string(kRepairReason) + hole->text, members};
 }
 
+// A segment with hidden records waits for no replica. It is repaired in place if enough of them are
+// up and have room, because a spare node needs all of its records.
+std::optional<Step> StepForHidden(const Target& target, const loglets::Needs& needs,
+                                  const ClusterState& cluster) {
+  Step step{Fault::kIncomplete, kSealedWithFew};
+  step.urgent = true;
+  bool full = false;
+  bool can_replace = !WithSpares({}, 1, target, needs, cluster).empty();
+  for (const NodeLife& life : needs.some_of) {
+    if (cluster.liveness(life) == Liveness::kAlive) {
+      full = full || IsListed(cluster.full, life.node);
+    } else {
+      step.gone.push_back(life);
+      can_replace = can_replace || HasNewDisk(cluster, life);
+    }
+  }
+  const size_t living = needs.some_of.size() - step.gone.size();
+  if (living == 0 || (living < needs.promised() && !can_replace)) return std::nullopt;
+  if (living >= needs.promised() && !(full && can_replace)) step.gone.clear();
+  return step;
+}
+
 std::optional<Step> StepForSealed(const Target& target, const SegmentState& segment,
                                   const ClusterState& cluster, const Verdict& verdict) {
   const loglets::Needs& needs = segment.needs;
+  if (!HasCopies(segment.least_copies, needs, target.policy))
+    return StepForHidden(target, needs, cluster);
   size_t replicas = ReplicasOf(needs).size();
   bool has_spare = !WithSpares({}, 1, target, needs, cluster).empty();
   // A replica that has been away only briefly may return, and a rehome would replace it too.
@@ -232,8 +265,7 @@ std::optional<Step> StepForSealed(const Target& target, const SegmentState& segm
     return Step{lacks->fault, lacks->text};
   }
 
-  if (segment.least_copies > 0)
-    return Step{Fault::kIncomplete, "too few replicas were up when it was sealed"};
+  if (segment.least_copies > 0) return Step{Fault::kIncomplete, kSealedWithFew};
   if (const Problem* lacks = FindFault(verdict, Fault::kIncomplete)) {
     return Step{lacks->fault, lacks->text};
   }
@@ -245,6 +277,11 @@ std::optional<Step> StepForSealed(const Target& target, const SegmentState& segm
 }
 
 }  // namespace
+
+bool HasCopies(uint32_t least_copies, const loglets::Needs& needs, const loglets::Policy& policy) {
+  const size_t accepted = needs.min_in_sync > 0 ? needs.min_in_sync : policy.least_copies;
+  return least_copies == 0 || (accepted > 0 && least_copies >= accepted);
+}
 
 Target TargetOf(const loglets::Policy& policy, const loglets::Needs& active) {
   Target target{policy, loglets::CopiesWanted(policy)};
@@ -306,7 +343,8 @@ Verdict Reconcile(const Target& target, const SegmentState& segment, const Clust
   }
   // A swap replaces all parts at once.
   if (!segment.end) verdict.step = StepForActive(target, segment.needs, cluster, verdict);
-  bool overdue = !ReplacementOf(segment.needs, cluster).gone.empty();
+  bool overdue = !ReplacementOf(segment.needs, cluster).gone.empty() ||
+                 !HasCopies(segment.least_copies, segment.needs, target.policy);
   verdict.wants_nodes =
       !cluster.in_service && (overdue || FindFault(verdict, Fault::kTooFew) != nullptr ||
                               loglets::FindFatalZone(cluster.zones, segment.needs));

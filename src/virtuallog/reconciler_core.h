@@ -33,6 +33,10 @@ size_t FewestReplicas(const loglets::Policy& policy, bool allow_fewer_copies);
 size_t QuorumAfterDrain(const loglets::Policy& policy, const loglets::Needs& active,
                         size_t replicas, bool allow_fewer_copies);
 
+// Whether a sealed segment with this mark has each record on as many replicas as the log promises,
+// or on as few as its policy accepts.
+bool HasCopies(uint32_t least_copies, const loglets::Needs& needs, const loglets::Policy& policy);
+
 struct SegmentState {
   SegmentIndex index;
   Lsn base;
@@ -86,6 +90,7 @@ struct Step {
   std::string reason;
   std::vector<NodeId> nodes = {};            // of a swap: where the successor is placed
   std::vector<loglets::NodeLife> gone = {};  // the replicas that are replaced
+  bool urgent = false;                       // readers and writers wait for it
 };
 
 struct Verdict {

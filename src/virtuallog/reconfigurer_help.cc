@@ -22,6 +22,7 @@ Task<void> AskNode(LogContext* context, Acts* acts, SegmentIndex sealed_segment,
   *outcome = helped.ok()
                  ? absl::UnavailableError("the reconfiguration has not added the next segment yet")
                  : helped;
+  context->news().NotifyAll();
 }
 
 }  // namespace
@@ -100,13 +101,14 @@ Task<Status> Reconfigurer::HelpNow(SegmentIndex sealed_segment) {
 
 // Another process may add the segment long before the node that was asked replies.
 Task<Status> Reconfigurer::AskForHelp(Acts* acts, SegmentIndex sealed_segment) {
-  constexpr Duration kLookForFailure = std::chrono::milliseconds(50);
   const auto failure = std::make_shared<Status>();
+  context_.WatchSoon();
   context_.tasks().Spawn(AskNode(&context_, acts, sealed_segment, failure));
   while (context_.chain()->last().index <= sealed_segment) {
     VLOG_CO_RETURN_IF_ERROR(*failure);
-    Status changed = co_await context_.AwaitChange(context_.version(), Now() + kLookForFailure);
-    if (absl::IsCancelled(changed)) co_return changed;
+    if (context_.closing()) co_return absl::CancelledError("the log is closing");
+    const Status woken = co_await context_.news().Wait();
+    VLOG_CO_RETURN_IF_ERROR(woken);
   }
   co_return absl::OkStatus();
 }

@@ -27,8 +27,10 @@ struct RehomeOrder {
   // Replicas on nodes out of service may be dropped down to this number; 0: none may.
   uint32_t fewest_replicas = 0;
   bool grow = false;    // adds replicas up to the log's target, and spreads them over the zones
-  bool urgent = false;  // internal: a writer waits for it
+  bool urgent = false;  // internal: writers and readers wait for it
   Condition condition = {};  // on MoveVersionOf() the segment
+  // Internal. False: a replica is repaired in place even with the room that is kept for appends.
+  bool checks_room = true;
 };
 
 // Changes with each move of the segment's replicas, and never recurs.
@@ -60,11 +62,6 @@ Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offs
 // that it is incomplete, the reachable replicas may be enough; see ReplicasToVerify().
 Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Offset trim,
                               std::function<bool()> give_up, Offset tail = kMaxOffset);
-
-// Whether each record of a sealed segment is on as many servers as the log promises, or on as few
-// as its policy puts up with. Has what is missing copied to those of the segment's own servers that
-// live, or else to spare nodes, and waits for that, but not for long.
-Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment);
 
 }  // namespace vlog::virtuallog
 

@@ -79,7 +79,8 @@ Task<void> Repairer::Mind(SharedLog* log, std::shared_ptr<LogNews> news) {
   Minded minded(log, options_.replace_after);
   minded_.insert(&minded);
   async::TaskGroup sealed(env_.scheduler());
-  sealed.Spawn(MindSealed(&minded, news, &sealed));
+  minded.news = news;
+  sealed.Spawn(MindSealed(&minded, &sealed));
   LeaderReturn preferred(*log, factory_, health_, options_, stopping_);
   while (!stopping_ && !log->deleted()) {
     uint64_t seen = news->count;
@@ -129,12 +130,17 @@ void Repairer::Track(const SharedLog& log, const Chain& chain, const Segment& se
     state.needs = NeedsOf(segment);
   }
   state.least_copies = segment.least_copies;
+  tracked->hides = !HasCopies(state.least_copies, state.needs, chain.policy());
   bool corrupt = !corrupt_.empty() && corrupt_.contains({log.name(), segment.index});
   if (std::exchange(tracked->corrupt_here, corrupt) != corrupt) {
     tracked->survey_at = Now();
     state.inventories.clear();
   }
   if (std::exchange(tracked->epoch, epoch_) == epoch_) return;
+  if (tracked->hides) {
+    tracked->rest = Duration(0);
+    tracked->rest_until = Instant();
+  }
   tracked->survey_at = std::min(tracked->survey_at, Now() + options_.replace_after);
 }
 
@@ -189,7 +195,8 @@ Task<Verdict> Repairer::Confirm(const SharedLog* log, Target target, SegmentStat
   std::vector<NodeId> witnesses = WitnessesOf(options_.self, replicas, LivenessFor(segment));
   // The last copies of a sealed segment have too few witnesses, and a needless move loses nothing.
   const bool last_copies = segment.end && 2 * (witnesses.size() + 1) < replicas.some_of.size();
-  if (!cluster.overdue.empty() && !suspects.empty() && !last_copies) {
+  const bool urgent = !HasCopies(segment.least_copies, segment.needs, target.policy);
+  if (!cluster.overdue.empty() && !suspects.empty() && !last_copies && !urgent) {
     std::vector<Testimony> testimonies =
         co_await health_.Ask(std::move(witnesses), std::move(suspects), SIZE_MAX);
     // This node does not hear the suspect, and so has not learned that it is unusable.

@@ -98,6 +98,7 @@ class Repairer {
     Instant rest_until;  // after a step
     Duration rest{0};
     bool corrupt_here = false;
+    bool hides = false;     // HasCopies() is false
     Duration trim_rest{0};  // until the survey that follows a repeated trim
     Offset released;        // the trim point that the parts of a sealed segment were given
   };
@@ -105,6 +106,7 @@ class Repairer {
     Minded(SharedLog* log, Duration replace_after) : log(log), absences(replace_after) {}
 
     SharedLog* log;
+    std::shared_ptr<LogNews> news;
     std::map<SegmentIndex, Tracked> sealed;
     std::set<SegmentIndex> moving;                    // a step on them is in progress
     std::map<loglets::NodeLife, Instant> away_since;  // replicas of sealed segments
@@ -140,12 +142,14 @@ class Repairer {
   // Each returns the time until the next look.
   Task<Duration> RepairActive(Minded* minded);
   Task<Duration> RepairSealed(Minded* minded, async::TaskGroup* steps);
-  Task<void> MindSealed(Minded* minded, std::shared_ptr<LogNews> news, async::TaskGroup* steps);
+  Task<void> MindSealed(Minded* minded, async::TaskGroup* steps);
+  bool HidesRecords(const Chain& chain) const;
   ClusterState TrackSealed(const Chain& chain, Minded* minded);
   Task<void> SwapInTurn(Minded* minded, Target target, ClusterState cluster);
   Task<void> Swap(Minded* minded, Target target, ClusterState cluster);
-  Task<void> TakeStep(Minded* minded, Target target, ClusterState cluster, SegmentState segment);
-  Task<Status> Rehome(SharedLog* log, Step step, SegmentIndex index);
+  Task<void> TakeStep(Minded* minded, Target target, ClusterState cluster, SegmentState segment,
+                      bool urgent);
+  Task<Status> Rehome(SharedLog* log, Step step, SegmentIndex index, bool first_try);
   void Report(SharedLog* log, const std::string& what, const Status& status) const;
   Instant Now() const { return env_.scheduler().Now(); }
 
@@ -162,7 +166,8 @@ class Repairer {
   uint64_t epoch_ = 0;
   uint64_t replacements_ = 0;
   size_t surveys_ = 0;  // that are running
-  size_t steps_ = 0;    // on sealed segments of all logs
+  // On sealed segments of all logs: ordinary ones and urgent ones, which do not wait for those.
+  std::array<size_t, 2> steps_ = {};
   bool stopping_ = false;
   async::Event stop_;
 };

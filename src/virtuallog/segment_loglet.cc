@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "env/inspector.h"
+#include "virtuallog/hidden_records.h"
 #include "virtuallog/log_context.h"
 
 namespace vlog::virtuallog {
@@ -79,6 +81,7 @@ void SegmentLoglet::ChainChanged() {
   if (ended_ || chain->last().index <= segment_.index) return;
   ended_ = true;
   end_ = EndIn(*chain, segment_);
+  if (!opened_with_end_) committed_ = loglet_->TailHint();
   for (auto& [number, over] : races_) over->NotifyAll();
   EndWaits();
   if (flights_->empty()) return;
@@ -241,7 +244,11 @@ Task<StatusOr<Sealed>> SegmentLoglet::SealBy(decltype(&Loglet::Seal) method, std
   std::shared_ptr<Loglet> loglet = loglet_;
   Task<StatusOr<Sealed>> call = ((*loglet).*method)(std::move(proposal));
   std::optional<StatusOr<Sealed>> sealed = co_await Race<Sealed>(loglet, std::move(call));
-  if (sealed && sealed->ok()) co_return *std::move(sealed);
+  if (sealed && sealed->ok()) {
+    if (env::Inspector* inspector = context_.env().inspector())
+      inspector->OnSealed({context_.IdOf(segment_), segment_.made.kind, segment_.made.params});
+    co_return *std::move(sealed);
+  }
   if (!ended_) co_await context_.RefreshWithin(context_.round_trip().Nested(kBound));
   if (ended_) co_return Ended();
   co_return sealed->status();
@@ -254,7 +261,10 @@ Task<StatusOr<Offset>> SegmentLoglet::Trim(Offset to) {
     bool ended = ended_;
     StatusOr<std::shared_ptr<Loglet>> loglet = co_await Current();
     VLOG_CO_RETURN_IF_ERROR(loglet);
-    Task<StatusOr<Offset>> call = (*loglet)->Trim(to);
+    // A replica takes everything up to the end of a trimmed batch for committed.
+    Offset allowed = to;
+    if (!HasCopies(context_, segment_.index)) allowed = co_await (*loglet)->FindCommitted(to);
+    Task<StatusOr<Offset>> call = (*loglet)->Trim(std::min(to, allowed));
     std::optional<StatusOr<Offset>> trimmed = co_await Race<Offset>(*loglet, std::move(call));
     bool failed = trimmed && !trimmed->ok() && !absl::IsOutOfRange(trimmed->status());
     if (failed && !ended_) co_await context_.RefreshWithin(context_.round_trip().Nested(kBound));
@@ -266,6 +276,23 @@ Task<StatusOr<Offset>> SegmentLoglet::Trim(Offset to) {
 }
 
 Offset SegmentLoglet::TrimHint() { return std::max(trimmed_, loglet_->TrimHint()); }
+
+Task<void> SegmentLoglet::RefreshTrimHint(Instant since) {
+  const std::shared_ptr<SegmentLoglet> self = shared_from_this();
+  const StatusOr<std::shared_ptr<Loglet>> loglet = co_await Current();
+  if (!loglet.ok()) co_return;
+  co_await (*loglet)->RefreshTrimHint(since);
+  trimmed_ = std::max(trimmed_, (*loglet)->TrimHint());
+}
+
+Task<Offset> SegmentLoglet::FindCommitted(Offset wanted) {
+  const std::shared_ptr<SegmentLoglet> self = shared_from_this();
+  if (committed_ >= wanted) co_return committed_;
+  const StatusOr<std::shared_ptr<Loglet>> loglet = co_await Current();
+  if (!loglet.ok()) co_return committed_;
+  const Offset found = co_await (*loglet)->FindCommitted(wanted);
+  co_return committed_ = std::max(committed_, found);
+}
 
 // ---- reads: every kind ends them by itself ----
 

@@ -42,7 +42,8 @@ class SegmentLoglet final : public loglets::Loglet,
   //   CheckTail, AwaitTail   sealed
   //   Read       kOutOfRange if the segment was dropped from the chain; nothing is lost before the
   //              newest chain says where it should be
-  //   Trim       goes up to the end as the chain says it, whatever the loglet knows
+  //   Trim       goes up to the end as the chain says it, whatever the loglet knows; but not into
+  //              hidden records
   //   Seal       kFailedPrecondition: another segment follows already
   void Append(Batch batch, loglets::AppendDone done) override;
   bool appends_conditionally() const override { return loglet_->appends_conditionally(); }
@@ -59,6 +60,8 @@ class SegmentLoglet final : public loglets::Loglet,
   }
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Offset TrimHint() override;
+  Task<void> RefreshTrimHint(Instant since) override;
+  Task<Offset> FindCommitted(Offset wanted) override;
   Task<StatusOr<loglets::Sealed>> Seal(std::string proposal) override {
     return SealBy(&Loglet::Seal, std::move(proposal));
   }
@@ -132,6 +135,7 @@ class SegmentLoglet final : public loglets::Loglet,
   bool ended_ = false;         // by the chain
   std::optional<Offset> end_;  // none: dropped before its end was learnt
   Offset trimmed_;             // nothing below is shown again
+  Offset committed_;           // as this handle or a replica knew it; the end does not count
   std::shared_ptr<Flights> flights_;
   std::map<uint64_t, Instant> calls_;  // when they began
   uint64_t next_number_ = 0;

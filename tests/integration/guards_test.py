@@ -17,12 +17,12 @@ TABLE = [
     ("cursor", "trim", "all", False, True),
     ("consumed", "trim", "all", False, True),
     ("strict", "swap", "isr", False, True),
-    ("pair", "swap", "isr", False, True),
     ("plain", "swap", "marker", False, False),
     ("plain", "trim", "all", True, True),
     ("consumed", "trim", "1", True, True),
     ("cursor", "trim", "1", True, True),
     ("plain", "swap", "isr", True, True),
+    ("pair", "swap", "isr", True, True),
     ("strict", "swap", "paxos", True, True),
     ("machine", "swap", "raft", True, True),
 ]

@@ -209,11 +209,13 @@ TEST_CASE("Appender: what a seal saved on too few servers is no success until it
     f.losses.writers.insert(f.lossy->writer().value());
     f.losses.copies = 1;
     auto lost = StartTask<StatusOr<Lsn>>(f.env, f.lossy->Append(std::string("lost")));
-    f.world.RunUntil([&] { return lost->has_value(); }, f.world.now() + seconds(2));
+    RunTask(f.world, f.env, f.env.scheduler().Sleep(seconds(2)));
     REQUIRE_FALSE(lost->has_value());
     CHECK(f.log->known_chain()->segments()[0].least_copies == 1);
     f.losses.writers.clear();
     if (copied) f.losses.copies = 0;
+    // The nodes do this in a cluster.
+    REQUIRE(RunTask(f.world, f.env, f.log->Rehome({SegmentIndex(0), "a test"}))->ok());
     f.world.RunUntil([&] { return lost->has_value(); }, f.world.now() + seconds(10));
     REQUIRE(lost->has_value());
     INFO((*lost)->status().ToString());

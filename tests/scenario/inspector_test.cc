@@ -153,6 +153,43 @@ TEST_CASE("Inspector: a record or a term that too few disks hold fails a run wit
   CHECK_THAT(report.why, Contains("had not stored term 1"));
 }
 
+TEST_CASE("Inspector: a seal or a vote that was answered before it was stored fails a run") {
+  const auto run = [](const std::function<void(ReplicaKind*)>& change) {
+    return RunWithRaft("1s swap to raft\n2s end", [&change] {
+      ReplicaKind kind = loglets::raft::RaftReplicaKind();
+      change(&kind);
+      return kind;
+    });
+  };
+  CHECK(run([](ReplicaKind*) {}).why.empty());
+  CHECK_THAT(run([](ReplicaKind* kind) {
+               kind->promise = [](const storage::StreamState&) { return env::Promise(); };
+             }).why,
+             Contains("before that was durable"));
+  CHECK_THAT(run([](ReplicaKind* kind) {
+               kind->salvage = [salvage = kind->salvage](const storage::StreamState& state) {
+                 loglets::Remains remains = salvage(state);
+                 remains.has_seal = false;
+                 return remains;
+               };
+             }).why,
+             Contains("had stored the seal"));
+}
+
+TEST_CASE("Inspector: no reader gets a record from one replica of two") {
+  const Scenario pair =
+      Parsed("log sequencer, on 1 2, 2/2, led by 1\nread 1 reader\n2s crash 2\n8s end");
+  for (uint64_t seed = 1; seed <= 3; ++seed) CHECK(RunExperiment(pair, seed, {}).why.empty());
+}
+
+TEST_CASE("Inspector: a full replica with a hole does not hold up the repair on the others") {
+  const std::string kind = GENERATE("sequencer", "ledger", "striped");
+  const Scenario full = Parsed(absl::StrCat(
+      "log ", kind, "\nwrite 2 writers, 100 B, 50/s\nread 1 reader\n1s disk 2 full\n",
+      "4s crash 3 for 4s\n5s swap to ", kind, "\n30s end\nexpect delivery pause < 10s"));
+  CHECK_THAT(RunExperiment(full, 1, {}).why, Catch::Equals(""));
+}
+
 // A registered type that behaves as `inner` does.
 struct Wrapper : loglets::HostableKind {
   std::string name() const override { return inner->name(); }

@@ -27,6 +27,7 @@ struct Follower {
     while (next < until) {
       if (by_position) reader = nullptr;
       if (by_position) reader = log.NewReader(Lsn(next));
+      if (by_position && !times.empty()) reader->set_continues();
       StatusOr<virtuallog::ReadItem> item = co_await reader->Next();
       if (absl::IsUnavailable(item.status())) continue;
       VLOG_CO_RETURN_IF_ERROR(item);

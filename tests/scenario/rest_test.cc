@@ -107,11 +107,15 @@ TEST_CASE("Repairs: a segment stays under-replicated when its partial copy is de
   REQUIRE(world.user.Run(world.log->Reconfigure({.placement = all})).ok());
   world.Write(30);
   world.LeaveRoom(5, 0);
-  world.LeaveRoom(4, kMargin + 8 * kMiB);
   world.nodes.RunFor(seconds(2));
   world.nodes.Kill(3);
-  CHECK_FALSE(
-      world.user.Run(world.appender->Append("last", world.nodes.world.now() + seconds(20))).ok());
+  const auto last = StartTask(*world.user.env, world.appender->Append("last"));
+  // Something else takes the space that the move has counted on.
+  REQUIRE(
+      world.nodes.RunUntil([&] { return world.nodes.node(4)->journal().stats().bytes > kMiB; }));
+  world.LeaveRoom(4, kMargin + 8 * kMiB);
+  REQUIRE(world.nodes.RunUntil([&] { return last->has_value(); }));
+  CHECK_FALSE(last->value().ok());
   REQUIRE(world.nodes.RunUntil(
       [&] { return world.nodes.log().find("deleted a surplus replica") != std::string::npos; }));
   CHECK_THAT(lifecycle::Problems(world), Catch::Contains("too few copies"));

@@ -216,7 +216,9 @@ TEST_CASE("Status: a log says that a segment of it has too few copies") {
   CHECK(health.has_quorum);
   REQUIRE(health.under_replicated.size() == 1);
   CHECK(health.under_replicated[0].least() == 1);
-  CHECK(health.problem == "segment 0 has records on fewer replicas than the write quorum");
+  CHECK(health.problem ==
+        "segment 0 has records on fewer replicas than the write quorum, so readers wait for the "
+        "repair");
   log.ended = true;
   CHECK(HealthOf(view, log).under_replicated.size() == 1);
 }

@@ -112,6 +112,8 @@ TEST_CASE("Reconciler: the members of a sealed in-sync set complete each other w
   scene.segment.needs.min_in_sync = 2;
   scene.segment.least_copies = 1;
   scene.Lose(1, true);
+  CHECK(scene.NextStep().urgent);
+  scene.segment.least_copies = 2;
   CHECK(scene.NextStep().reason == "none");
   scene.segment.inventories[2].tail = Offset(99);
   CHECK(scene.NextStep().reason == "node 3 lacks records");

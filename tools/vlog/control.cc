@@ -26,6 +26,9 @@ Task<void> SayWhyShort(virtuallog::SharedLog* log, Lsn trimmed) {
   StatusOr<std::optional<virtuallog::ConsumerHold>> hold = co_await log->FindHold();
   if (tail.ok() && *tail == trimmed) {
     Say(absl::StrCat("the log ends at ", trimmed.value(), "; trimmed up to that LSN"));
+  } else if (const std::string repair = log->DescribeRepairAt(trimmed);
+             !repair.empty() && !(hold.ok() && hold->has_value() && (*hold)->cursor <= trimmed)) {
+    Say(absl::StrCat("trimmed only up to ", trimmed.value(), ", because ", repair));
   } else if (hold.ok() && hold->has_value()) {
     Say(absl::StrCat("trimmed only up to ", trimmed.value(), ", the cursor of the consumer '",
                      (*hold)->consumer, "'; --force trims further"));

@@ -76,8 +76,7 @@ class ReadRun {
     env::Retry retry(log_->env());
     Instant since = shell_.scheduler().Now();
     while (next_ < to_ && shell_.out().status().ok()) {
-      bool waits = arguments_.follow || endless_.ok();
-      Instant until = waits ? Instant::Max() : shell_.scheduler().Now() + kPatience;
+      Instant until = arguments_.follow ? Instant::Max() : shell_.scheduler().Now() + kPatience;
       StatusOr<virtuallog::ReadItem> item = co_await reader_->Fetch(until);
       if (item.ok()) {
         Print(*item);
@@ -88,6 +87,9 @@ class ReadRun {
         continue;
       }
       if (absl::IsDeadlineExceeded(item.status())) {
+        if (!log_->DescribeRepairAt(next_).empty())
+          co_return absl::UnavailableError(Message(item.status()));
+        if (endless_.ok()) continue;
         co_return absl::UnavailableError(absl::StrCat("read up to ", next_.value(),
                                                       ", but cannot determine whether the log has ",
                                                       "more records: ", Message(endless_)));

@@ -295,7 +295,11 @@ std::string FlagText(const LogView& log, const client::SegmentView& segment) {
                       segment.base.value(), ", ", segment.end.value_or(segment.base).value(),
                       "), may be on ", segment.least(), " of nodes ",
                       client::Listed(client::NodesOf(segment.needs.some_of)),
-                      " only, because too few were up when it was sealed\n");
+                      " only, because too few were up when it was sealed",
+                      virtuallog::HasCopies(segment.least_copies, segment.needs, log.policy)
+                          ? ""
+                          : "; readers wait at its last records until it is repaired",
+                      "\n");
 }
 
 }  // namespace

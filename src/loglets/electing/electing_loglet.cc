@@ -318,6 +318,17 @@ Task<StatusOr<Offset>> ElectingLoglet::Trim(Offset to) {
       absl::StrCat("fewer than the ", needed, " required replicas confirmed the trim"));
 }
 
+Task<void> ElectingLoglet::RefreshTrimHint(Instant since) {
+  const auto enough = [client = client_, since] {
+    return client->answers().Overlap(client->params.write_quorum, since);
+  };
+  const auto ask = [client = client_](size_t member, std::function<void()> ended) {
+    client->Ask(member, kStatusVerb, ReplicaRequest(), client->timing().answer,
+                [ended = std::move(ended)](const StatusOr<ReplicaReply>&) { ended(); });
+  };
+  return client_->answers().Refresh(since, enough, ask);
+}
+
 Task<StatusOr<Sealed>> ElectingLoglet::AskToSeal(std::string proposal, bool early) {
   std::shared_ptr<ElectingLoglet> self = shared_from_this();
   if (end_) co_return Sealed{*end_, std::string()};

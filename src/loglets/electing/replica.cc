@@ -60,6 +60,8 @@ HostedReplica::HostedReplica(std::shared_ptr<ReplicaContext> context, LogletId i
       kind.new_core({params_, context_->self(), *recovered, context_->peers.identity().incarnation,
                      std::move(random), env::LimitsOf(env)});
   trimmed_ = core_->trim_point();
+  if (stream != nullptr && env.inspector() != nullptr)
+    env.inspector()->OnRecovered(Voter(), core_->promise());
   FollowRoundTrip();
 }
 

@@ -14,6 +14,7 @@
 #include "async/task_group.h"
 #include "async/timer.h"
 #include "async/work_queue.h"
+#include "env/inspector.h"
 #include "loglets/electing/replica_kind.h"
 #include "loglets/electing/wire.h"
 #include "loglets/host.h"
@@ -169,6 +170,7 @@ class HostedReplica : public on_nodes::FeedSource,
   void WatchVoters();
   void WatchCommits();
   void ShowTo(env::Inspector& inspector, bool elected) const;
+  env::Promiser Voter() const;
   void SettleSoon();
   void Settle();
   void Persist(ReplicaCore::Persist persist);

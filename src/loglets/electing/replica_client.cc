@@ -31,7 +31,9 @@ ReplicaClient::ReplicaClient(env::Env& env, rpc::Peers& peers, rpc::Method base,
       encoded_params(EncodeParams(this->params)),
       timing_(timing),
       trims_(this->params.members.size()),
-      changed_(env.scheduler()) {}
+      changed_(env.scheduler()) {
+  for (const Member& member : this->params.members) answers_.Add(member.replica.node);
+}
 
 void ReplicaClient::LearnTail(Offset committed) {
   if (committed <= known_tail_) return;
@@ -56,16 +58,18 @@ Offset ReplicaClient::highest_trim() const {
   return *std::max_element(trims_.begin(), trims_.end());
 }
 
-void ReplicaClient::Learn(size_t member, const Word& word) {
+void ReplicaClient::Learn(size_t member, const Word& word, Instant asked_at) {
   if (word.code == Code::kLost || word.code == Code::kMalformed) return;
   if (word.code == Code::kGone) return LearnSealed();
   LearnTail(word.applied_end);
   if (word.leader != NodeId()) leader_ = word.leader;
   if (word.sealed) LearnSealed();
   trims_[member] = std::max(trims_[member], word.trim);
+  answers_.Note(member, asked_at);
 }
 
-StatusOr<ReplicaReply> ReplicaClient::Take(size_t member, Verb verb, StatusOr<rpc::Reply> reply) {
+StatusOr<ReplicaReply> ReplicaClient::Take(size_t member, Verb verb, StatusOr<rpc::Reply> reply,
+                                           Instant asked_at) {
   if (rpc::RefusalOf(reply.status()) == rpc::Refusal::kOtherDisk) {
     ReplicaReply lost;
     lost.word.code = Code::kLost;
@@ -74,7 +78,7 @@ StatusOr<ReplicaReply> ReplicaClient::Take(size_t member, Verb verb, StatusOr<rp
   VLOG_RETURN_IF_ERROR(reply);
   StatusOr<ReplicaReply> answer = DecodeReply(verb, reply->header, std::move(reply->payload));
   if (!answer.ok()) return absl::UnknownError(Message(answer.status()));
-  Learn(member, answer->word);
+  Learn(member, answer->word, asked_at);
   return answer;
 }
 
@@ -95,9 +99,10 @@ void ReplicaClient::Ask(size_t member, Verb verb, ReplicaRequest request, Durati
   rpc::Call call(base + verb, std::move(message.header), std::move(message.payload),
                  Now() + patience);
   call.disk = replica.disk;
-  auto answered = [self = shared_from_this(), member, verb,
+  auto answered = [self = shared_from_this(), member, verb, asked_at = Now(),
                    done = std::move(done)](StatusOr<rpc::Reply> reply) mutable {
-    if (!absl::IsCancelled(reply.status())) return done(self->Take(member, verb, std::move(reply)));
+    if (!absl::IsCancelled(reply.status()))
+      return done(self->Take(member, verb, std::move(reply), asked_at));
     // A channel that goes away says so at once, in the middle of what takes it down.
     self->env.scheduler().Post(
         [done = std::move(done), why = reply.status()]() mutable { done(why); });

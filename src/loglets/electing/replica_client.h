@@ -11,6 +11,7 @@
 #include "env/env.h"
 #include "loglets/electing/params.h"
 #include "loglets/electing/wire.h"
+#include "loglets/on_nodes/answer_times.h"
 #include "loglets/on_nodes/subscriptions.h"
 #include "rpc/peers.h"
 
@@ -82,6 +83,7 @@ class ReplicaClient : public std::enable_shared_from_this<ReplicaClient> {
   // The highest point that any replica holds: a handle that saw a record trimmed there shows
   // nothing below it any more.
   Offset highest_trim() const;
+  const on_nodes::AnswerTimes& answers() const { return answers_; }
 
   // --- Calls ---
 
@@ -107,14 +109,16 @@ class ReplicaClient : public std::enable_shared_from_this<ReplicaClient> {
   std::shared_ptr<on_nodes::Subscriptions> subscriptions;  // null until the first one
 
  private:
-  void Learn(size_t member, const Word& word);
-  StatusOr<ReplicaReply> Take(size_t member, Verb verb, StatusOr<rpc::Reply> reply);
+  void Learn(size_t member, const Word& word, Instant asked_at);
+  StatusOr<ReplicaReply> Take(size_t member, Verb verb, StatusOr<rpc::Reply> reply,
+                              Instant asked_at);
 
   const ClientTiming timing_;
   Offset known_tail_;
   bool sealed_ = false;
   NodeId leader_ = params.first_leader;  // that a replica has named last
   std::vector<Offset> trims_;            // by member
+  on_nodes::AnswerTimes answers_{env.scheduler(), peers};
   async::Event changed_;
 };
 

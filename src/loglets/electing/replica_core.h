@@ -20,6 +20,7 @@
 #include "base/batch.h"
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/replica_promise.h"
 #include "base/round_trip.h"
 #include "base/status.h"
 #include "base/time.h"
@@ -80,6 +81,8 @@ class ReplicaCore {
   struct Reply {
     ReplyTo to;
     PeerMessage message;
+    // For the simulator: the vote or ballot that it grants.
+    std::optional<ReplicaPromise> promise = {};
   };
   // Entries of the stream in [from, to), about `max_bytes` of payload; answered by Loaded().
   struct Load {
@@ -195,6 +198,8 @@ class ReplicaCore {
   };
   // REQUIRES: it leads.
   virtual std::optional<Leadership> leadership() const { return std::nullopt; }
+  // For the simulator: the vote or ballot that binds this replica now.
+  virtual ReplicaPromise promise() const { return {}; }
 };
 
 }  // namespace vlog::loglets::electing

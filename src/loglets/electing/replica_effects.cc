@@ -243,6 +243,10 @@ void HostedReplica::ShowTo(env::Inspector& inspector, bool elected) const {
       env::Inspector::Term{id_, leadership->term});
 }
 
+env::Promiser HostedReplica::Voter() const {
+  return {context_->self(), "the vote or ballot in " + ToString(id_)};
+}
+
 void HostedReplica::Persist(ReplicaCore::Persist persist) {
   Create();
   persist.entry.stream = stream_;
@@ -325,6 +329,13 @@ void HostedReplica::Reply(ReplicaCore::Reply reply) {
   if (it == peers_waiting_.end()) return;
   rpc::Responder respond = std::move(it->second);
   peers_waiting_.erase(it);
+  if (env::Inspector* inspector = context_->env.inspector();
+      inspector != nullptr && reply.promise) {
+    const storage::Stream* stream = context_->journal.streams().Find(stream_);
+    inspector->OnPromised(
+        Voter(), *reply.promise,
+        stream == nullptr ? ReplicaPromise() : context_->kind.promise(*stream->state));
+  }
   ReplicaReply out;
   out.peer = std::move(reply.message);
   respond(Encode(out));

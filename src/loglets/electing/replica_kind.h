@@ -53,6 +53,8 @@ struct ReplicaKind {
   // What this kind cannot do with parameters that are valid for others (roles apart, quorums of any
   // size): kInvalidArgument says so. Null: it takes all.
   std::function<Status(const Params& params)> check;
+  // As ReplicaCore::promise(), of a journal's state. Null if no reply carries a promise.
+  std::function<ReplicaPromise(const storage::StreamState& state)> promise;
   // For HostableKind::Salvage(), without the stream's id. May be null.
   std::function<Remains(const storage::StreamState& state)> salvage;
 };

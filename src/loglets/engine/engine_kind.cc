@@ -47,6 +47,7 @@ class EngineLoglet final : public Loglet, public std::enable_shared_from_this<En
     co_return co_await slots_.Trim(to);
   }
   Offset TrimHint() override { return state_->trim().point; }
+  Task<void> RefreshTrimHint(Instant /*since*/) override { return RefreshTailHint(); }
 
   Task<StatusOr<Sealed>> Seal(std::string proposal) override {
     auto self = shared_from_this();

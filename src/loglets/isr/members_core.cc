@@ -9,16 +9,18 @@
 namespace vlog::loglets::isr {
 namespace {
 
-// `count`: members, if all candidates were in sync.
-size_t MinInSync(const sequencer::Wanted& wanted, size_t count) {
+// `count`: members, if all candidates were in sync. `healthy`: the candidates that are.
+size_t MinInSync(const sequencer::Wanted& wanted, size_t count, size_t healthy) {
   const Policy& policy = wanted.policy;
-  size_t replicas = policy.copies > 0 ? policy.copies : std::min(count, kUsualCopies);
-  size_t least = std::max<size_t>(replicas, 2) - 1;
   const size_t had = wanted.previous ? wanted.previous->min_in_sync : 0;
+  size_t least = DefaultMinInSync(policy);
   if (policy.copies == 0) least = std::max(least, had);
   // The set has inherited this majority from the log's earlier type.
-  if (2 * had > replicas && policy.copies > 0 && policy.write_quorum == 0)
+  if (2 * had > policy.copies && policy.copies > 0 && policy.write_quorum == 0)
     least = std::min(least, had);
+  // A failover must not need more members than the log did before.
+  if (wanted.previous && least > had) least = std::clamp(healthy, had, least);
+  const size_t replicas = policy.copies > 0 ? policy.copies : std::min(count, kUsualCopies);
   if (policy.write_quorum > 0 && policy.write_quorum < replicas) least = policy.write_quorum;
   if (wanted.wish.write_quorum > 0 && wanted.wish.write_quorum < count)
     least = wanted.wish.write_quorum;
@@ -45,9 +47,11 @@ StatusOr<sequencer::Copies> ChooseMembers(const sequencer::Wanted& wanted,
   size_t usual = wanted.policy.copies > 0 ? wanted.policy.copies
                                           : std::max(had, DefaultMembers(wanted.policy, minimum));
   if (!wished) count = std::min(count, usual);
-  size_t least = MinInSync(wanted, count);
 
   std::erase_if(candidates, [&census](NodeId node) { return !census.contains(node); });
+  const auto healthy =
+      std::ranges::count_if(candidates, [&census](NodeId node) { return IsInSync(node, census); });
+  const size_t least = MinInSync(wanted, count, static_cast<size_t>(healthy));
   std::stable_partition(candidates.begin(), candidates.end(),
                         [&wanted](NodeId node) { return node == wanted.wish.sequencer; });
   auto out_of_sync = std::stable_partition(candidates.begin(), candidates.end(), [&](NodeId node) {

@@ -156,6 +156,7 @@ class LocalReaderLoglet final : public Loglet {
   }
   Task<StatusOr<Offset>> Trim(Offset) override { co_return ReadOnly(); }
   Offset TrimHint() override { return Offset(state() == nullptr ? 0 : state()->trim()); }
+  Task<void> RefreshTrimHint(Instant /*since*/) override { (void)co_await view_.Refresh(); }
   Task<StatusOr<Sealed>> Seal(std::string) override { co_return ReadOnly(); }
 
  private:

@@ -34,7 +34,9 @@ Remains RemainsOfAcceptor(const storage::StreamState& state) {
   remains.rank = rank;
   std::vector<RecordId>& undecided = remains.undecided.emplace();
   remains.term = acceptor->promised().round;
+  remains.has_seal = acceptor->applied().sealed();
   for (const auto& [slot, accepted] : acceptor->accepted()) {
+    if (accepted.command.kind == paxos::Command::Kind::kSeal) remains.has_seal = true;
     if (accepted.command.kind == paxos::Command::Kind::kBatch)
       undecided.push_back({accepted.command.header.writer, accepted.command.header.first});
   }
@@ -68,6 +70,9 @@ electing::ReplicaKind paxos::PaxosReplicaKind(PaxosOptions options) {
   kind.stream_kind = paxos::kPaxosStreamKind;
   kind.copies = "paxos-copy";
   kind.tombstones = "paxos-dropped";
+  kind.promise = [](const storage::StreamState& state) {
+    return paxos::PromiseOf(static_cast<const paxos::PaxosState&>(state).promised());
+  };
   kind.new_state = [] { return std::make_unique<paxos::PaxosState>(); };
   kind.new_core = [options](electing::CoreSetup setup) {
     const PaxosOptions limited = options.With(setup.limits);

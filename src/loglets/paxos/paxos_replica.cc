@@ -53,6 +53,9 @@ PaxosReplica::Output PaxosReplica::TakeOutput() {
   output.replies = std::exchange(malformed_, {});
   for (const PaxosCore::Answered& answered : taken.replies) {
     output.replies.push_back({answered.to, Encode(answered.reply)});
+    const auto* prepared = std::get_if<PrepareReply>(&answered.reply);
+    if (prepared != nullptr && prepared->granted)
+      output.replies.back().promise = PromiseOf(prepared->ballot);
   }
   output.answers = std::move(taken.answers);
   output.loads = std::move(taken.loads);

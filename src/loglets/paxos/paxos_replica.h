@@ -13,6 +13,10 @@
 
 namespace vlog::loglets::paxos {
 
+inline ReplicaPromise PromiseOf(const Ballot& ballot) {
+  return {{ballot.round, ballot.node.value(), ballot.incarnation.value()}};
+}
+
 class PaxosReplica final : public electing::ReplicaCore {
  public:
   // REQUIRES: setup.self is a member; setup.recovered is a PaxosState.
@@ -60,6 +64,7 @@ class PaxosReplica final : public electing::ReplicaCore {
     return Leadership{core_.proposer().ballot().round,
                       "ballot " + ToString(core_.proposer().ballot())};
   }
+  ReplicaPromise promise() const override { return PromiseOf(core_.log().promised()); }
   std::string impaired() const override { return core_.impaired(); }
   size_t bytes_in_memory() const override { return core_.bytes_in_memory(); }
   Place FindRecords(Offset from, Offset to) const override;

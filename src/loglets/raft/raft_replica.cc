@@ -16,6 +16,8 @@ RaftConfig ConfigOf(const electing::CoreSetup& setup) {
   return config;
 }
 
+ReplicaPromise PromiseOf(const HardState& hard) { return {{hard.term.value()}, hard.vote.node}; }
+
 }  // namespace
 
 Status CheckParams(const electing::Params& params) {
@@ -53,6 +55,10 @@ ReplicaCore::Output RaftReplica::TakeOutput() {
   }
   for (const RaftCore::Reply& reply : typed.replies) {
     output.replies.push_back({reply.to, Encode(reply.message)});
+    const auto* vote = std::get_if<VoteReply>(&reply.message);
+    if (const auto asked = votes_asked_.extract(reply.to);
+        asked && vote != nullptr && vote->code == Code::kOk)
+      output.replies.back().promise = asked.mapped();
   }
   output.answers = std::move(typed.answers);
   output.loads = std::move(typed.loads);
@@ -64,6 +70,8 @@ void RaftReplica::OnRequest(const Replica& from, electing::PeerMessage message, 
                             Instant now) {
   StatusOr<RequestMessage> request = DecodeRequest(message);
   if (request.ok()) {
+    if (const auto* vote = std::get_if<VoteRequest>(&*request); vote != nullptr && !vote->pre)
+      votes_asked_[to] = PromiseOf({vote->term, from});
     core_.OnRequest(from, *std::move(request), to, now);
   } else {
     malformed_.replies.push_back({to, {}});
@@ -89,6 +97,8 @@ std::string RaftReplica::role() const {
       return "candidate";
   }
 }
+
+ReplicaPromise RaftReplica::promise() const { return PromiseOf(state().hard()); }
 
 std::string RaftReplica::impaired() const {
   return state().impaired() ? "its journal lost entries" : "";
@@ -122,6 +132,9 @@ electing::ReplicaKind RaftReplicaKind(RaftOptions options) {
     const AppliedState& applied = raft.log().applied();
     return electing::StateView{raft.trim_point(), applied.end(), applied.sealed()};
   };
+  kind.promise = [](const storage::StreamState& state) {
+    return PromiseOf(static_cast<const RaftState&>(state).hard());
+  };
   kind.salvage = [](const storage::StreamState& state) {
     const auto* raft = static_cast<const RaftState*>(&state);
     Remains remains;
@@ -131,7 +144,9 @@ electing::ReplicaKind RaftReplicaKind(RaftOptions options) {
     remains.rank.emplace(raft->last_term().value(), raft->last().value());
     remains.term = raft->hard().term.value();
     std::vector<RecordId>& undecided = remains.undecided.emplace();
+    remains.has_seal = raft->log().applied().sealed();
     for (const Unapplied& entry : raft->log().unapplied()) {
+      if (entry.type == EntryType::kSeal) remains.has_seal = true;
       if (entry.taken) undecided.push_back({entry.batch.writer, entry.batch.first});
     }
     remains.find = [raft](Offset from, Offset to) {

@@ -3,6 +3,7 @@
 #ifndef VLOG_LOGLETS_RAFT_RAFT_REPLICA_H_
 #define VLOG_LOGLETS_RAFT_RAFT_REPLICA_H_
 
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -65,6 +66,7 @@ class RaftReplica final : public ReplicaCore {
   std::optional<Leadership> leadership() const override {
     return Leadership{core_.term().value(), "term " + std::to_string(core_.term().value())};
   }
+  ReplicaPromise promise() const override;
   std::string impaired() const override;
   size_t bytes_in_memory() const override { return core_.bytes_in_memory(); }
   Place FindRecords(Offset from, Offset to) const override;
@@ -75,7 +77,8 @@ class RaftReplica final : public ReplicaCore {
   const RaftState& state() const { return core_.log().state(); }
 
   RaftCore core_;
-  Output malformed_;  // answers to what could not be read
+  Output malformed_;                               // answers to what could not be read
+  std::map<ReplyTo, ReplicaPromise> votes_asked_;  // requests for a vote that await their reply
 };
 
 // For NewElectingKind() and NewElectingHostable().

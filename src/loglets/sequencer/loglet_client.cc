@@ -16,6 +16,7 @@ LogletClient::LogletClient(env::Env& env, rpc::Peers& peers, LogletId id, Params
       trims_(this->params),
       changed_(env.scheduler()) {
   timing_.seal.repair = timing.seal.repair.With(env::LimitsOf(env));
+  for (const Replica& replica : this->params.replicas) answers_.Add(replica.node);
 }
 
 TailCheckOptions LogletClient::tail_check_timing() const {
@@ -37,10 +38,14 @@ void LogletClient::LearnSealed() {
   changed_.NotifyAll();
 }
 
-void LogletClient::Learn(size_t server, const ServerWord& word) {
+void LogletClient::Learn(size_t server, const ServerWord& word, Instant asked_at) {
   if (word.code == ServerCode::kWrongDisk) return;
   bool gone = word.code == ServerCode::kGone;
-  if (!gone) LearnTail(word.known_tail);
+  if (!gone) {
+    reported_tail_ = std::max(reported_tail_, word.known_tail);
+    answers_.Note(server, asked_at);
+    LearnTail(word.known_tail);
+  }
   if (gone || word.sealed) LearnSealed();
   trims_.OnWord(server, word);
 }
@@ -71,7 +76,7 @@ void LogletClient::Start(size_t server, rpc::Method method, rpc::Message message
   const Replica& replica = params.replicas[server];
   rpc::Call call(method, std::move(message.header), std::move(message.payload), Now() + patience);
   call.disk = replica.disk;
-  auto answered = [self = shared_from_this(), server,
+  auto answered = [self = shared_from_this(), server, asked_at = Now(),
                    done = std::move(done)](StatusOr<rpc::Reply> reply) mutable {
     if (rpc::RefusalOf(reply.status()) == rpc::Refusal::kOtherDisk) {
       ServerAnswer lost;
@@ -80,7 +85,7 @@ void LogletClient::Start(size_t server, rpc::Method method, rpc::Message message
     }
     if (!reply.ok()) return done(reply.status());
     StatusOr<ServerAnswer> answer = DecodeServerAnswer(reply->header, reply->payload);
-    if (answer.ok()) self->Learn(server, answer->word);
+    if (answer.ok()) self->Learn(server, answer->word, asked_at);
     done(std::move(answer));
   };
   Call(replica.node, std::move(call), std::move(answered));
@@ -97,7 +102,7 @@ void LogletClient::StartRead(size_t server, rpc::Method method, rpc::Message mes
   const Replica& replica = params.replicas[server];
   rpc::Call call(method, std::move(message.header), std::move(message.payload), Now() + patience);
   call.disk = replica.disk;
-  auto answered = [self = shared_from_this(), server,
+  auto answered = [self = shared_from_this(), server, asked_at = Now(),
                    done = std::move(done)](StatusOr<rpc::Reply> reply) mutable {
     if (rpc::RefusalOf(reply.status()) == rpc::Refusal::kOtherDisk) {
       ReadReply lost;
@@ -108,7 +113,7 @@ void LogletClient::StartRead(size_t server, rpc::Method method, rpc::Message mes
     StatusOr<ReadReply> answer = DecodeReadReply(reply->header, reply->payload);
     bool speaks =
         answer.ok() && answer->code != ReadCode::kGone && answer->code != ReadCode::kWrongDisk;
-    if (speaks) self->Learn(server, answer->word);
+    if (speaks) self->Learn(server, answer->word, asked_at);
     done(std::move(answer));
   };
   Call(replica.node, std::move(call), std::move(answered));

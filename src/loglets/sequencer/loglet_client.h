@@ -9,6 +9,7 @@
 #include "async/event.h"
 #include "base/round_trip.h"
 #include "env/env.h"
+#include "loglets/on_nodes/answer_times.h"
 #include "loglets/on_nodes/subscriptions.h"
 #include "loglets/sequencer/seal_core.h"
 #include "loglets/sequencer/tail_check_core.h"
@@ -67,6 +68,9 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
 
   // Everything below is committed; never goes back.
   Offset known_tail() const { return known_tail_; }
+  // The same, but only as the log servers have reported it. A segment's end does not count.
+  Offset reported_tail() const { return reported_tail_; }
+  const on_nodes::AnswerTimes& answers() const { return answers_; }
   // Some log server has sealed it: at least a seal is on its way.
   bool sealed() const { return sealed_; }
   TrimCore& trims() { return trims_; }
@@ -114,11 +118,13 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
              ServerDone done);
   void StartRead(size_t server, rpc::Method method, rpc::Message message, Duration patience,
                  ReadDone done);
-  void Learn(size_t server, const ServerWord& word);
+  void Learn(size_t server, const ServerWord& word, Instant asked_at);
   void Call(NodeId node, rpc::Call call, rpc::CallDone done);
 
   ClientTiming timing_;
   Offset known_tail_;
+  Offset reported_tail_;
+  on_nodes::AnswerTimes answers_{env.scheduler(), peers};
   bool sealed_ = false;
   TrimCore trims_;
   async::Event changed_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+
 namespace vlog::loglets::sequencer {
 namespace {
 
@@ -35,6 +37,25 @@ StatusOr<Home> ChooseHome(const HomeWanted& wanted, const on_nodes::Census& cens
   home.comes = std::move(copies->comes);
   home.leaving = std::move(copies->leaving);
   home.what = std::move(copies->what);
+  for (const Replica& old : wanted.from.replicas) {
+    if (!census.contains(old.node) && std::ranges::count(home.params.replicas, old) == 0)
+      home.silent.push_back(old);
+  }
+  return home;
+}
+
+std::optional<Home> KeepingAllCopies(Home home) {
+  for (const Replica& silent : std::exchange(home.silent, {})) {
+    home.params.replicas.push_back(silent);
+    home.lives.push_back(false);
+    home.comes.push_back(false);
+    absl::StrAppend(&home.what, "; node ", silent.node.value(),
+                    " keeps its replica, because no other has all records");
+  }
+  if (home.params.min_in_sync > 0)
+    home.params.write_quorum = static_cast<uint32_t>(home.params.replica_count());
+  if (!home.leaving.empty() || home.resized || !DecodeParams(EncodeParams(home.params)).ok())
+    return std::nullopt;
   return home;
 }
 

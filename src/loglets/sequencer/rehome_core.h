@@ -3,6 +3,7 @@
 #ifndef VLOG_LOGLETS_SEQUENCER_REHOME_CORE_H_
 #define VLOG_LOGLETS_SEQUENCER_REHOME_CORE_H_
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -33,10 +34,14 @@ struct Home {
   std::vector<Replica> leaving;
   std::string what;
   bool resized = false;
+  std::vector<Replica> silent = {};  // are replaced without an answer, so they may have records
 };
 
 std::vector<NodeId> HomeCandidates(const HomeWanted& wanted);
 StatusOr<Home> ChooseHome(const HomeWanted& wanted, const on_nodes::Census& census);
+// The same home, in which the silent servers stay beside their successors. None if it gives up
+// another copy, or would have too many servers.
+std::optional<Home> KeepingAllCopies(Home home);
 
 }  // namespace vlog::loglets::sequencer
 

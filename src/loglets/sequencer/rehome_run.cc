@@ -1,4 +1,5 @@
 #include "loglets/sequencer/rehome_run.h"
+#include "base/rare.h"
 #include "env/inspector.h"
 
 #include <algorithm>
@@ -9,6 +10,11 @@ namespace {
 
 // A trim that comes in between ends an attempt. This many in a row may copy nothing.
 constexpr int kAttempts = 3;
+constexpr size_t kNoServer = SIZE_MAX;
+
+Status Interrupted() {
+  return absl::UnavailableError("a replica did not store or return the records of the repair");
+}
 
 Status OutcomeOfWrite(const StatusOr<ServerAnswer>& answer) {
   const bool full = answer.ok() && answer->word.code == ServerCode::kFull;
@@ -71,6 +77,65 @@ Task<StatusOr<RehomeResult>> RehomeRun::Run(std::shared_ptr<RehomeRun> self) {
   }
 }
 
+// The records above the known tail go first and in order, so that no server takes one of them for
+// committed before enough have it. Older ones then go into the holes that this leaves.
+Task<StatusOr<RehomeResult>> RehomeRun::RunAroundLoss(std::shared_ptr<RehomeRun> self) {
+  const StatusOr<Offset> skipped_to = co_await self->CopyUncommitted();
+  VLOG_CO_RETURN_IF_ERROR(skipped_to);
+  const Status sealed = co_await self->SealAll();
+  VLOG_CO_RETURN_IF_ERROR(sealed);
+  for (size_t server = 0; self->member(server); ++server) {
+    // Only a known tail makes a server skip to a position, so that it takes patches below it.
+    if (self->words_[server] && self->words_[server]->durable_tail < *skipped_to)
+      self->Ask(server, kSealMethod, SealRequest{self->DiskOf(server), std::string(), *skipped_to});
+  }
+  const Status told = co_await self->AwaitAnswers();
+  VLOG_CO_RETURN_IF_ERROR(told);
+  const Offset trim = std::min(self->client_->trims().highest(), self->end_);
+  for (size_t server = 0; self->member(server); ++server) {
+    StatusOr<bool> holds = self->words_[server] && self->words_[server]->durable_tail >= self->end_;
+    if (*holds) holds = co_await self->PatchHoles(server, trim);
+    VLOG_CO_RETURN_IF_ERROR(holds);
+    if (!self->all_read_ || (self->home_.comes[server] && !*holds)) co_return Interrupted();
+    self->result_.holds[server] = *holds;
+  }
+  co_return self->result_;
+}
+
+Task<StatusOr<Offset>> RehomeRun::CopyUncommitted() {
+  Offset begin;
+  for (std::optional<Offset> lost;; lost = repair_->lost_from()) {
+    ++attempt_;
+    const Status sealed = co_await SealAll();
+    VLOG_CO_RETURN_IF_ERROR(sealed);
+    if (lost) {
+      if (std::ranges::count(home_.lives, false) > 0)
+        co_return absl::DataLossError(absl::StrCat(
+            "no reachable log server has the record at offset ", lost->value(), " of this loglet"));
+      const auto has_reached = [&lost](const auto& word) { return word->durable_tail >= *lost; };
+      if (!std::ranges::all_of(words_, &std::optional<ServerWord>::has_value) ||
+          std::cmp_less(std::ranges::count_if(words_, has_reached), client_->trims().quorum()))
+        co_return Interrupted();
+      const RepairRequest next = co_await ReadPatch(kNoServer, *lost);
+      if (!next.batches.empty() || !all_read_) co_return Interrupted();
+      RareBranch("rehome-passes-loss");
+      begin = next.known_tail;
+    }
+    begin = std::min(std::max(begin, client_->reported_tail()), end_);
+    const StatusOr<Outcome> outcome = co_await Copy(begin, begin);
+    VLOG_CO_RETURN_IF_ERROR(outcome);
+    if (*outcome == Outcome::kDone) co_return begin;
+  }
+}
+
+bool RehomeRun::LeftHoles() const {
+  const auto has_holes = [this](const std::optional<ServerWord>& word) {
+    return word && word->holds_from > client_->trims().highest();
+  };
+  return std::cmp_less(std::ranges::count(result_.holds, true), client_->trims().quorum()) &&
+         std::ranges::any_of(words_, has_holes);
+}
+
 bool RehomeRun::LeftIncomplete() const {
   for (size_t server = 0; member(server); ++server) {
     if (home_.lives[server] && !result_.holds[server]) return true;
@@ -90,7 +155,7 @@ Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Attempt() {
   Status behind = co_await TrimBehind(*begin);
   VLOG_CO_RETURN_IF_ERROR(behind);
   for (size_t server = 0; member(server); ++server) {
-    Status patched = co_await PatchHoles(server, trim);
+    const StatusOr<bool> patched = co_await PatchHoles(server, trim);
     VLOG_CO_RETURN_IF_ERROR(patched);
   }
   StatusOr<Outcome> copied = co_await Copy(*begin, trim);
@@ -179,8 +244,9 @@ Task<StatusOr<Offset>> RehomeRun::FindBegin(Offset trim) {
   request.from = trim;
   request.to = end_;
   request.max_bytes = 1;
-  Status silent = absl::UnavailableError("no log server is reachable");
+  Status silent;
   for (size_t server = 0; server < words_.size(); ++server) {
+    if (!words_[server]) silent.Update(absl::UnavailableError("a log server is unreachable"));
     if (!words_[server] || words_[server]->durable_tail <= trim) continue;
     StatusOr<ReadReply> reply = co_await Read(server, request);
     if (!reply.ok()) {
@@ -189,8 +255,10 @@ Task<StatusOr<Offset>> RehomeRun::FindBegin(Offset trim) {
       co_return reply->batches[0].first;
     }
   }
-  co_return absl::UnavailableError(absl::StrCat("no reachable log server has the record at offset ",
-                                                trim.value(), ": ", Message(silent)));
+  const std::string lack =
+      absl::StrCat("no reachable log server has the record at offset ", trim.value());
+  co_return silent.ok() ? absl::DataLossError(lack)
+                        : absl::UnavailableError(lack + ": " + Message(silent));
 }
 
 // A server that begins below `begin` would have a hole there. That is a batch's begin, and all
@@ -209,7 +277,8 @@ Task<Status> RehomeRun::TrimHolders(Offset end) {
     result_.holds[server] = holds;
     Offset trim = std::min(client_->trims().highest(), end);
     if (!holds || words_[server]->trim >= trim) continue;
-    Ask(server, kTrimMethod, TrimRequest{DiskOf(server), trim, end});
+    // The end must not count as committed before the chain says that it has its copies.
+    Ask(server, kTrimMethod, TrimRequest{DiskOf(server), trim, client_->reported_tail()});
   }
   Status asked = co_await AwaitAnswers();
   VLOG_CO_RETURN_IF_ERROR(asked);
@@ -217,53 +286,6 @@ Task<Status> RehomeRun::TrimHolders(Offset end) {
     result_.holds[server] = result_.holds[server] && words_[server].has_value();
   }
   co_return absl::OkStatus();
-}
-
-// ---- holes ----
-
-Task<Status> RehomeRun::PatchHoles(size_t server, Offset trim) {
-  if (!words_[server] || words_[server]->holds_from <= trim) co_return absl::OkStatus();
-  RepairRequest request;
-  request.known_tail = trim;
-  for (;;) {
-    Offset from = request.known_tail;
-    StatusOr<ReadReply> reply = co_await client_->Patch(server, request, timeout());
-    watch_.Note(reply.status());
-    // A server of an older version or with a full disk keeps its holes, and counts as incomplete.
-    if (!reply.ok() || reply->code != ReadCode::kLacks) co_return absl::OkStatus();
-    NoteStored(server, BodyBytesOf(request.batches));
-    words_[server] = reply->word;
-    Offset at = std::max(reply->next, from);
-    // Holes above the end of the segment do not matter.
-    if (from == trim && at >= end_) words_[server]->holds_from = trim;
-    Status paced = co_await Pace(ShareOf(trim, at, end_));
-    if (!paced.ok() || at >= end_) co_return paced;
-    request = co_await ReadPatch(server, at);
-  }
-}
-
-Task<RepairRequest> RehomeRun::ReadPatch(size_t server, Offset at) {
-  ReadRequest read;
-  read.from = at;
-  read.to = end_;
-  read.max_bytes = timing_.repair.chunk_bytes;
-  RepairRequest patch;
-  patch.known_tail = end_;
-  for (size_t source = 0; source < words_.size(); ++source) {
-    if (source == server || !words_[source]) continue;
-    StatusOr<ReadReply> reply = co_await Read(source, read);
-    if (!reply.ok()) continue;
-    std::vector<PlacedBatch>& batches = reply->batches;
-    std::erase_if(batches, [this](const PlacedBatch& placed) { return placed.end() > end_; });
-    if (!batches.empty() && batches.back().end() > at) {
-      patch.known_tail = batches.back().end();
-      patch.batches = std::move(batches);
-      break;
-    }
-    Offset next = reply->code == ReadCode::kTrimmed ? reply->word.trim : reply->next;
-    if (next > at) patch.known_tail = std::min(patch.known_tail, next);
-  }
-  co_return patch;
 }
 
 // ---- the copy ----

@@ -57,6 +57,13 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   // OK: as the result says; at least one server holds all, and each that is new does. Errors as
   // LogletKind::Rehome().
   static Task<StatusOr<RehomeResult>> Run(std::shared_ptr<RehomeRun> self);
+  // Whether Run() has left too few complete servers, and holes that it could not fill.
+  [[nodiscard]] bool LeftHoles() const;
+  // Instead of Run(), for a segment with too few copies: copies all that a reachable server has,
+  // and leaves holes elsewhere. A server then `holds` the segment apart from those holes. Above the
+  // known tail it leaves a hole only if every server has answered.
+  // REQUIRES: every existing copy is on a server of the new home.
+  static Task<StatusOr<RehomeResult>> RunAroundLoss(std::shared_ptr<RehomeRun> self);
 
  private:
   enum class Outcome { kDone, kAgain };
@@ -67,10 +74,13 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   Task<StatusOr<Offset>> FindBegin(Offset trim);
   Task<Status> TrimBehind(Offset begin);
   // Fills the holes of `server` from `trim` on, as far as other servers have the records.
-  Task<Status> PatchHoles(size_t server, Offset trim);
+  // False: the server has refused or missed a request.
+  Task<StatusOr<bool>> PatchHoles(size_t server, Offset trim);
   // The next chunk for a hole at `at`. If nobody has it, the request only says where to go on.
   Task<RepairRequest> ReadPatch(size_t server, Offset at);
   Task<StatusOr<Outcome>> Copy(Offset begin, Offset trim);
+  // Copies the records above the known tail. Returns the offset that the servers may skip to.
+  Task<StatusOr<Offset>> CopyUncommitted();
   Task<Status> TrimHolders(Offset end);
   Task<Status> AwaitAnswers();
   template <typename Request>
@@ -102,6 +112,7 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   std::optional<RepairCore> repair_;
   std::optional<RepairCore::Read> read_;  // it waits for the nodes' rates
   bool stored_ = false;                   // a server has taken records since the last Pace()
+  bool all_read_ = true;                  // no read for a patch has failed
   RehomeResult result_;
   async::Event moved_;
   size_t transfers_ = 0;  // reads and writes that rpc has not given up

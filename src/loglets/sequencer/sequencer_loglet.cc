@@ -59,6 +59,17 @@ void AskAll(const std::shared_ptr<LogletClient>& client, rpc::Method method,
   }
 }
 
+Task<void> HearFromServers(std::shared_ptr<LogletClient> client, Instant since,
+                           std::function<bool()> enough) {
+  on_nodes::AnswerTimes::Ask ask = [&client](size_t server, std::function<void()> ended) {
+    TimedTailRequest request;
+    request.tail.disk = client->params.replicas[server].disk;
+    client->Ask(server, kTailMethod, request, client->timing().answer,
+                [ended = std::move(ended)](const StatusOr<ServerAnswer>&) { ended(); });
+  };
+  co_await client->answers().Refresh(since, std::move(enough), std::move(ask));
+}
+
 }  // namespace
 
 SequencerLoglet::SequencerLoglet(std::shared_ptr<LogletClient> client, std::optional<Offset> end)
@@ -252,9 +263,12 @@ Task<StatusOr<Offset>> SequencerLoglet::Trim(Offset to) {
     VLOG_CO_RETURN_IF_ERROR(tail);
     to = std::min(to, client->known_tail());
   }
+  // A server that learned the segment's end would report records with too few copies as committed.
+  const Offset known =
+      to <= client->reported_tail() ? client->reported_tail() : client->known_tail();
   std::vector<TrimRequest> requests;
   for (size_t server = 0; server < client->params.replica_count(); ++server) {
-    requests.push_back(client->trims().RequestFor(server, to, client->known_tail()));
+    requests.push_back(client->trims().RequestFor(server, to, known));
   }
   auto poll = std::make_shared<Poll>(client->env.scheduler());
   AskAll(client, kTrimMethod, requests, poll);
@@ -273,6 +287,19 @@ Task<StatusOr<Offset>> SequencerLoglet::Trim(Offset to) {
                                                   " required log servers confirmed the trim"));
   }
   co_return client->trims().effective();
+}
+
+Task<void> SequencerLoglet::RefreshTrimHint(Instant since) {
+  return HearFromServers(client_, since, [client = client_, since] {
+    return client->answers().Overlap(client->trims().quorum(), since);
+  });
+}
+
+Task<Offset> SequencerLoglet::FindCommitted(Offset wanted) {
+  const std::shared_ptr<LogletClient> client = client_;
+  std::function<bool()> enough = [&client, wanted] { return client->reported_tail() >= wanted; };
+  co_await HearFromServers(client, client->Now(), std::move(enough));
+  co_return client->reported_tail();
 }
 
 Task<StatusOr<Sealed>> SequencerLoglet::Seal(std::string proposal) {

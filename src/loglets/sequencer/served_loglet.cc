@@ -20,6 +20,11 @@ LogServerState StateOf(const storage::Journal& journal, const LogletId& id) {
   return static_cast<const LogServerState&>(*stream->state);
 }
 
+env::Promiser SealerOf(const ServingContext& context, const LogletId& id) {
+  return {{context.node, context.disk}, env::SealSubject(id)};
+}
+env::Promise SealPromise(bool sealed) { return {{sealed ? 1U : 0U}}; }
+
 // The batches of what was read, as long as they follow each other.
 std::vector<PlacedBatch> ToBatches(const std::vector<storage::Entry>& entries, Offset from,
                                    Offset to) {
@@ -46,6 +51,8 @@ void ServedLoglet::Recover(bool new_for_sure) {
   storage::Stream* stream = streams.Find(LogServerStreamKey(id_));
   if (stream != nullptr) {
     stream_ = stream->id;
+    if (env::Inspector* inspector = context_->env.inspector())
+      inspector->OnRecovered(SealerOf(*context_, id_), SealPromise(core_.durable().sealed()));
   } else if (streams.lost_bound() && !new_for_sure) {
     core_.SealAsLost(Offset(*streams.lost_bound()));
     Flush();
@@ -221,6 +228,11 @@ void ServedLoglet::Answer(const LogServerCore::Reply& reply) {
   asked_.erase(it);
   if (asked.timer != 0) context_->env.scheduler().CancelTimer(asked.timer);
   const ServerWord& word = reply.word;
+  if (env::Inspector* inspector = context_->env.inspector();
+      inspector != nullptr && word.sealed && !gone_ && !std::exchange(seal_shown_, true)) {
+    inspector->OnPromised(SealerOf(*context_, id_), SealPromise(true),
+                          SealPromise(StateOf(context_->journal, id_).sealed()));
+  }
   bool has_more = asked.send_held && word.code == ServerCode::kOk && word.sealed &&
                   word.durable_tail > word.known_tail;
   if (has_more) {

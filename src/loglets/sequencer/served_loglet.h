@@ -22,12 +22,14 @@ struct ServingContext {
   explicit ServingContext(const HostContext& host)
       : env(host.env),
         journal(host.journal),
+        node(host.peers.identity().node),
         disk(host.peers.identity().disk),
         patches(host.env.scheduler(), host.journal),
         tasks(host.env.scheduler()) {}
 
   env::Env& env;
   storage::Journal& journal;
+  const NodeId node;
   const DiskId disk;
   on_nodes::Patches patches;
   async::TaskGroup tasks;  // those that read the journal
@@ -106,7 +108,8 @@ class ServedLoglet : public on_nodes::FeedSource,
   const LogletId id_;
   storage::StreamId stream_;  // 0: not created yet
   LogServerCore core_;
-  bool patched_;  // it may have patches
+  bool patched_;             // it may have patches
+  bool seal_shown_ = false;  // to the simulator's inspector
   bool gone_ = false;
   std::weak_ptr<on_nodes::Feed> feed_;
   std::map<ReplyTo, Asked> asked_;

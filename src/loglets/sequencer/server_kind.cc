@@ -255,16 +255,27 @@ Task<StatusOr<Rehomed>> ServerKind::Rehome(RehomeRequest request) {
 }
 
 Task<StatusOr<Rehomed>> ServerKind::Move(RehomeRequest request, Home home) {
-  Rehomed rehomed;
-  rehomed.params = EncodeParams(home.params);
-  rehomed.least_copies = request.least_copies;
-  rehomed.what = home.what;
+  const auto begin_run = [&](const Home& to) {
+    return std::make_shared<RehomeRun>(NewClient(request.id, RehomeRun::Union(to)), to, request.end,
+                                       options_.rehome.Stretched(peers_.round_trip()),
+                                       MoveSession::Of(env_.scheduler(), request));
+  };
+  Rehomed rehomed{EncodeParams(home.params), request.least_copies, 0, home.what};
   if (request.only_plan) co_return std::move(rehomed);
-  auto client = NewClient(request.id, RehomeRun::Union(home));
-  auto run = std::make_shared<RehomeRun>(client, home, request.end,
-                                         options_.rehome.Stretched(peers_.round_trip()),
-                                         MoveSession::Of(client->env.scheduler(), request));
-  StatusOr<RehomeResult> result = co_await RehomeRun::Run(std::move(run));
+  const std::shared_ptr<RehomeRun> run = begin_run(home);
+  StatusOr<RehomeResult> result = co_await RehomeRun::Run(run);
+  // Readers wait for this repair, so a range that no reachable replica has must not stop it.
+  const bool stopped = result.ok() ? run->LeftHoles() : absl::IsDataLoss(result.status());
+  if (std::optional<Home> wide = KeepingAllCopies(home);
+      wide && stopped && request.least_copies > 0) {
+    StatusOr<RehomeResult> around = co_await RehomeRun::RunAroundLoss(begin_run(*wide));
+    if (around.ok()) {
+      home = *std::move(wide);
+      rehomed = {EncodeParams(home.params), request.least_copies, 0, home.what,
+                 /*has_losses=*/true};
+    }
+    if (around.ok() || !result.ok()) result = std::move(around);
+  }
   VLOG_CO_RETURN_IF_ERROR(result);
   rehomed.bytes = result->bytes;
   // Who left was replaced by one that holds all: no record has fewer copies than before.

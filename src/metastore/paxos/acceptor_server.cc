@@ -33,6 +33,18 @@ class AcceptorStream final : public storage::StreamState {
   AcceptorCore core_;
 };
 
+env::Promiser VoterFor(const AcceptorCore& core, const std::string& log) {
+  return {core.record().self, "the ballot for the register '" + log + "'"};
+}
+
+env::Promise PromiseAt(Version slot, const consensus::Ballot& ballot) {
+  return {{slot.value(), ballot.round, ballot.node.value(), ballot.incarnation.value()}};
+}
+
+env::Promise PromiseOf(const AcceptorCore::Mark& mark) {
+  return PromiseAt(Version(mark.version.value() + 1), mark.promised);
+}
+
 }  // namespace
 
 std::unique_ptr<storage::StreamState> NewAcceptorStreamState(const std::string& kind) {
@@ -62,6 +74,10 @@ AcceptorServer::AcceptorServer(env::Env& env, storage::Journal& journal,
       stopped_(env.scheduler()) {
   storage::Stream* stream = journal.streams().Find(std::string(kAcceptorStreamKind));
   if (stream != nullptr) stream_ = stream->id;
+  if (stream != nullptr && env.inspector() != nullptr) {
+    for (const auto& [log, mark] : core().marks())
+      env.inspector()->OnRecovered(VoterFor(core(), log), PromiseOf(mark));
+  }
   constexpr rpc::Access kNode = rpc::Access::kNode;
   dispatcher.RegisterTask(kVoteMethod, kNode,
                           [this](rpc::Request r) { return Vote(std::move(r)); });
@@ -159,11 +175,17 @@ Task<StatusOr<rpc::Message>> AcceptorServer::Vote(rpc::Request request) {
   // On a full disk a client has room that nodes have not: a trim may need a new chain.
   bool client = call->for_client || (request.peer != nullptr && request.peer->node == NodeId());
   auto entry_class = client ? storage::EntryClass::kRelief : storage::EntryClass::kControl;
+  const std::string log = call->request.log;
   ++running_;
   StatusOr<RegisterReply> reply = co_await Decide(std::move(call->request), entry_class);
   --running_;
   if (closing_) stopped_.NotifyAll();
   VLOG_CO_RETURN_IF_ERROR(reply);
+  if (env_.inspector() != nullptr && reply->outcome == RegisterReply::Outcome::kAnswered &&
+      reply->paxos.granted && !reply->paxos.ballot.none()) {
+    env_.inspector()->OnPromised(VoterFor(core(), log), PromiseAt(reply->slot, reply->paxos.ballot),
+                                 PromiseOf(core().mark(log)));
+  }
   co_return EncodeVoteReply(*reply);
 }
 
@@ -256,6 +278,8 @@ Task<Status> AcceptorServer::ForgetUncreated(ListLogs list) {
 
 // REQUIRES: not busy. Whoever votes meanwhile waits, and votes on an empty register.
 Task<Status> AcceptorServer::Forget(std::string log) {
+  // Its promises bind it no longer.
+  if (env_.inspector() != nullptr) env_.inspector()->OnPromised(VoterFor(core(), log), {}, {});
   AcceptorChange change;
   change.kind = AcceptorChange::Kind::kForget;
   change.log = log;

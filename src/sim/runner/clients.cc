@@ -227,7 +227,7 @@ bool Clients::AllKnow(uint64_t node, const env::Address& address) const {
   });
 }
 
-std::string Clients::FindStuck(Instant since) const {
+std::string Clients::FindStuck(Instant since, const std::set<std::string>& blocked) const {
   const uint32_t writers = scenario_.write.writers;
   for (uint32_t number = 1; number <= writers + scenario_.readers && writers > 0; ++number) {
     // A closed loop may leave a writer idle, and with it the readers of its log.
@@ -237,7 +237,10 @@ std::string Clients::FindStuck(Instant since) const {
     if ((idle && (!reads || scenario_.logs > 1)) ||
         (reads && scenario_.read_percent.value() == 100))
       continue;
-    const ClientWork* work = all_[number - 1].work.get();
+    ClientWork* work = all_[number - 1].work.get();
+    if ((reads || scenario_.target == scenario::Target::kMachine) &&
+        (work == nullptr ? !blocked.empty() : blocked.contains(work->log().name())))
+      continue;
     if (work == nullptr || work->served_at() < since) return HostOf(scenario_, number);
   }
   return "";

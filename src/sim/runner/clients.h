@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -52,7 +53,8 @@ class Clients {
   // Whether every client that works has the node's address.
   bool AllKnow(uint64_t node, const env::Address& address) const;
   // The host of a client whose appends or reads have not succeeded since then; "" if there is none.
-  std::string FindStuck(Instant since) const;
+  // On the `blocked` logs, only the clients that need no read count.
+  std::string FindStuck(Instant since, const std::set<std::string>& blocked = {}) const;
   std::vector<virtuallog::SharedLog*> logs() const;
   static std::string HostOf(const scenario::Scenario& scenario, uint32_t number);
   std::string HostOf(uint32_t number) const { return HostOf(scenario_, number); }

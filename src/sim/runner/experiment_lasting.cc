@@ -44,6 +44,21 @@ bool Experiment::CanServeUnder(const LastingFaults& lasting) const {
   return true;
 }
 
+// No design can pass a record that may have been acknowledged and that no usable node has.
+bool Experiment::WaitsForFaultyNode(const LastingFaults& lasting, const std::string& log) const {
+  const std::shared_ptr<const virtuallog::Chain> chain = NewestChains()[log];
+  return chain != nullptr &&
+         std::ranges::any_of(chain->segments(), [&](const virtuallog::Segment& segment) {
+           if (virtuallog::HasCopies(segment.least_copies, roles_.NeedsOf(segment),
+                                     chain->policy()))
+             return false;
+           const Offset last(chain->EndOf(segment.index).value_or(Lsn()) - segment.base - 1);
+           return std::ranges::none_of(
+               oracle_.HoldersOf({log, segment.index, segment.made.id}, last),
+               [&lasting](NodeId node) { return lasting.IsReadable(node); });
+         });
+}
+
 void Experiment::Outlast() {
   Actions actions = NewActions();
   env::RandomStream& random = world().Stream(kLastingRule);
@@ -101,22 +116,15 @@ void Experiment::Outlast() {
       });
     };
     if (std::ranges::any_of(NewestChains(), swapped_late)) continue;
-    // A seal may have left unacknowledged records only on nodes that then failed before the repair.
-    const auto unrepairable = [&](const auto& log) {
-      return std::ranges::any_of(log.second->segments(), [&](const virtuallog::Segment& segment) {
-        return segment.least_copies > 0 &&
-               lasting.MayHide(roles_.NeedsOf(segment), segment.least_copies);
-      });
-    };
-    if (std::ranges::any_of(NewestChains(), unrepairable)) continue;
-    JudgeLasting(planned, faults);
+    JudgeLasting(lasting, planned, faults);
     if (scenario_.resting > Duration(0) && Fine()) AwaitRest(lasting, actions, faults);
     return;
   }
   Fail(kLastingRule, "the logs cannot do without any node; use a smaller quorum or more nodes");
 }
 
-void Experiment::JudgeLasting(std::map<std::string, SegmentIndex> before,
+void Experiment::JudgeLasting(const LastingFaults& lasting,
+                              std::map<std::string, SegmentIndex> before,
                               const std::string& faults) {
   std::string problems;
   std::string open;
@@ -137,11 +145,17 @@ void Experiment::JudgeLasting(std::map<std::string, SegmentIndex> before,
   }
   const uint32_t writers = scenario_.write.writers;
   const Instant since = world().now() - scenario_.lasting / 3;
-  if (const std::string stuck = clients_->FindStuck(since); !stuck.empty())
+  // Appends and tail checks must go on even while readers wait at a record.
+  std::set<std::string> blocked;
+  for (const auto& [name, chain] : NewestChains()) {
+    if (WaitsForFaultyNode(lasting, name)) blocked.insert(name);
+  }
+  if (const std::string stuck = clients_->FindStuck(since, blocked); !stuck.empty())
     absl::StrAppend(&problems, stuck, " was not served, ");
   for (uint32_t number = 1; number <= scenario_.CountClients(); ++number) {
     const bool plain = number <= writers + scenario_.readers;
     const std::string host = clients_->HostOf(number);
+    if (!blocked.empty() && (!plain || scenario_.target == scenario::Target::kMachine)) continue;
     if ((!plain || !scenario_.Measures()) && seen_.AnsweredAt(host) < since)
       absl::StrAppend(&problems, host, " completed no ", plain ? "tail check, " : "write, ");
   }
@@ -193,7 +207,9 @@ std::string Experiment::FindUnrepaired(const LastingFaults& lasting,
   const StoredReplicas stored(nodes_, reachable);
   for (const client::LogView& log : logs) {
     // Strict zones may forbid the repair.
-    if (log.open_segment() == nullptr || log.policy.strict_zones) continue;
+    if (log.open_segment() == nullptr || log.policy.strict_zones ||
+        WaitsForFaultyNode(lasting, log.name))
+      continue;
     const size_t wanted =
         std::min(virtuallog::TargetOf(log.policy, log.open_segment()->needs).replicas,
                  lasting.majority().size());

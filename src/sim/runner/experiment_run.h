@@ -96,7 +96,9 @@ class Experiment {
   Chains NewestChains() const;
   bool CanServeUnder(const LastingFaults& lasting) const;
   void Outlast();
-  void JudgeLasting(std::map<std::string, SegmentIndex> before, const std::string& faults);
+  [[nodiscard]] bool WaitsForFaultyNode(const LastingFaults& lasting, const std::string& log) const;
+  void JudgeLasting(const LastingFaults& lasting, std::map<std::string, SegmentIndex> before,
+                    const std::string& faults);
   // A short outage of all links causes an election, on a log with little load.
   void ShakeQuietLogs(Actions& actions, env::RandomStream& random);
   bool MeasureIdleness();

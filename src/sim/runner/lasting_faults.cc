@@ -1,8 +1,5 @@
 #include "sim/runner/lasting_faults.h"
 
-#include <algorithm>
-#include <utility>
-
 #include "loglets/quorums.h"
 
 namespace vlog::testing {
@@ -79,15 +76,6 @@ void LastingFaults::Draw(NodeId node, env::RandomStream& random) {
     if (random.Chance(0.5)) std::swap(cut.from, cut.to);
     events_.emplace_back(std::move(cut));
   }
-}
-
-bool LastingFaults::MayHide(const loglets::Needs& needs, size_t copies) const {
-  const auto hidden = [this](const loglets::NodeLife& life) {
-    return unreadable_.contains(life.node);
-  };
-  return std::ranges::any_of(needs.groups(), [&](const loglets::Needs& group) {
-    return std::cmp_greater_equal(std::ranges::count_if(group.some_of, hidden), copies);
-  });
 }
 
 bool LastingFaults::Spares(const loglets::Needs& needs, bool open) const {

@@ -24,8 +24,7 @@ class LastingFaults {
   // Whether the other nodes can seal and succeed this segment if it is open, and clients can read
   // all of it.
   [[nodiscard]] bool Spares(const loglets::Needs& needs, bool open) const;
-  // Whether a record that has only this many copies may have none that can be read.
-  [[nodiscard]] bool MayHide(const loglets::Needs& needs, size_t copies) const;
+  [[nodiscard]] bool IsReadable(NodeId node) const { return !unreadable_.contains(node); }
 
   // Such a node may have crashed since its last write.
   void NoteRestart(NodeId node) { restarted_.insert(node); }

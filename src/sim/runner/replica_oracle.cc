@@ -32,9 +32,10 @@ bool HoldsOrHasTrimmed(const std::vector<loglets::Remains>& streams,
 }
 
 // The seal of an in-sync set needs only its minimum.
-size_t PromisedReplicas(const loglets::Needs& group, bool sealed) {
-  return std::max<size_t>(sealed ? group.promised() : group.acknowledging(),
-                          group.all_of.empty() ? 0 : 1);
+size_t PromisedReplicas(const loglets::Needs& group, bool sealed, size_t accepted) {
+  size_t promised = sealed ? group.promised() : group.acknowledging();
+  if (accepted > 0 && group.min_in_sync == 0) promised = std::min(promised, accepted);
+  return std::max<size_t>(promised, group.all_of.empty() ? 0 : 1);
 }
 
 }  // namespace
@@ -76,9 +77,13 @@ void ReplicaOracle::NoteDamage(uint64_t node) {
 
 std::optional<virtuallog::Chain> ReplicaOracle::NewestChain(const std::string& log) const {
   const metastore::AcceptorCore* newest = nullptr;
+  Disks disks;
   for (const uint64_t node : members_) {
-    if (Running(node) == nullptr) continue;
-    const auto* voter = metastore::FindAcceptor(Running(node)->journal().streams());
+    const server::Node* running = Running(node);
+    if (running == nullptr && IsExcused(Replica{NodeId(node), DiskId()})) continue;
+    if (running == nullptr && (disks[node] = ReadDisk(node)) == nullptr) return std::nullopt;
+    const auto* voter = metastore::FindAcceptor(
+        running != nullptr ? Running(node)->journal().streams() : disks[node]->view()->streams());
     if (voter != nullptr && (newest == nullptr || voter->version(log) > newest->version(log)))
       newest = voter;
   }
@@ -154,27 +159,51 @@ std::string ReplicaOracle::FindUndurable(const env::Election& election) const {
                       ToString(election.loglet));
 }
 
+std::string ReplicaOracle::FindUndurable(const env::SealedLoglet& sealed,
+                                         const std::set<Replica>& answered) const {
+  if (!registry::IsBuiltIn(sealed.kind)) return "";
+  const loglets::Needs whole = NeedsOf(sealed.kind, sealed.params);
+  const loglets::Needs& needs = whole.groups().front();
+  const bool elects = needs.first_leader != NodeId();
+  const auto has_seal = [&](const loglets::NodeLife& life) {
+    const Replica replica{life.node, life.disk};
+    // A disk that was replaced cannot tell what it had acknowledged, so it has no excuse here.
+    if (!elects) return answered.contains(replica);
+    server::Node* running = Running(life.node.value());
+    if (running == nullptr || IsExcused(life)) return true;
+    return std::ranges::any_of(
+        server::FindRemains(kinds_, running->journal().streams(), sealed.loglet),
+        [](const loglets::Remains& stream) { return stream.has_seal.value_or(true); });
+  };
+  const auto count = static_cast<size_t>(std::ranges::count_if(needs.some_of, has_seal));
+  const size_t wanted =
+      elects ? needs.acknowledging() : needs.some_of.size() + 1 - needs.acknowledging();
+  if (needs.some_of.empty() || count >= wanted) return "";
+  // Once another sealer has added the next segment, the replicas may be moved or deleted.
+  const std::optional<virtuallog::Chain> chain = NewestChain(sealed.loglet.log);
+  if (!chain || chain->last().index > sealed.loglet.segment) return "";
+  return absl::StrCat(count, " of the ", wanted,
+                      " replicas that it needs had stored the seal of the ", sealed.kind,
+                      " loglet ", ToString(sealed.loglet));
+}
+
 std::string ReplicaOracle::FindUndurable(const env::Acknowledgement& record, Evidence evidence) {
   loglets::Needs needs = NeedsOf(record.kind, record.params);
-  size_t wanted = PromisedReplicas(needs.groups()[0], record.after_seal);
+  size_t wanted = PromisedReplicas(needs.groups()[0], record.after_seal, record.accepted_copies);
   Holders holders = FindHolders(record, needs.groups()[0], wanted, evidence);
   if (holders.count() >= wanted) return "";
   if (!registry::IsBuiltIn(record.kind) && !visible_kinds_.contains(record.kind)) return "";
 
-  // The segment may have been trimmed, sealed or moved since. Voters that are down may know more.
+  // The segment may have been trimmed, sealed or moved since.
   const std::optional<virtuallog::Chain> chain = NewestChain(record.loglet.log);
-  const auto runs = [this](uint64_t node) { return Running(node) != nullptr; };
-  const bool is_open = chain && chain->last().index <= record.loglet.segment;
-  if (!chain ||
-      ((!is_open || evidence == Evidence::kJournals) && !std::ranges::all_of(members_, runs)))
-    return "";
-  if (!is_open) {
+  if (!chain) return "";
+  if (chain->last().index > record.loglet.segment) {
     const virtuallog::Segment* sealed = chain->Find(record.loglet.segment);
     if (sealed == nullptr || sealed->made.id != record.loglet.proposal) return "";
     needs = roles_.NeedsOf(*sealed);
     if (record.part >= needs.groups().size()) return "";  // It has been archived.
     const loglets::Needs& group = needs.groups()[record.part];
-    wanted = std::min(wanted, PromisedReplicas(group, /*sealed=*/true));
+    wanted = std::min(wanted, PromisedReplicas(group, /*sealed=*/true, record.accepted_copies));
     holders = FindHolders(record, group, wanted, evidence);
     if (holders.count() >= wanted) return "";
   }
@@ -187,6 +216,17 @@ std::string ReplicaOracle::FindUndurable(const env::Acknowledgement& record, Evi
       holders.nodes.empty()
           ? ""
           : " (node " + client::Listed({holders.nodes.begin(), holders.nodes.end()}) + ")");
+}
+
+std::vector<NodeId> ReplicaOracle::HoldersOf(const LogletId& id, Offset offset) const {
+  std::vector<NodeId> holders;
+  for (const uint64_t node : members_) {
+    server::Node* running = Running(node);
+    if (running != nullptr &&
+        HoldsRecord(server::FindRemains(kinds_, running->journal().streams(), id), offset))
+      holders.emplace_back(node);
+  }
+  return holders;
 }
 
 // ---- after the healing ----
@@ -252,7 +292,7 @@ std::string ReplicaOracle::FindDisagreement(
     const std::map<std::string, virtuallog::Chain>& chains) const {
   Disks disks;
   for (const uint64_t node : members_) {
-    if (IsExcused({NodeId(node), Incarnation(), DiskId()})) continue;
+    if (IsExcused(Replica{NodeId(node), DiskId()})) continue;
     if (auto disk = ReadDisk(node)) disks[node] = std::move(disk);
   }
   for (const auto& [log, chain] : chains) {

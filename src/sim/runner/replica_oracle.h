@@ -45,6 +45,16 @@ class ReplicaOracle {
   std::string FindUndurable(const env::Acknowledgement& record, Evidence evidence);
   // The same if a write quorum could forget the term. It reads no disk.
   std::string FindUndurable(const env::Election& election) const;
+  // The same if a write quorum could be without the seal. `answered`: the log servers that have
+  // reported it as durable.
+  std::string FindUndurable(const env::SealedLoglet& sealed,
+                            const std::set<Replica>& answered) const;
+  [[nodiscard]] bool IsExcused(const Replica& replica) const {
+    return IsExcused(loglets::NodeLife{replica.node, Incarnation(), replica.disk});
+  }
+
+  // The running nodes that have stored this offset of a loglet.
+  [[nodiscard]] std::vector<NodeId> HoldersOf(const LogletId& id, Offset offset) const;
 
   // How many undecided batches those checks have gone through since the last call.
   uint64_t TakeEffort() { return std::exchange(effort_, 0); }
@@ -75,7 +85,7 @@ class ReplicaOracle {
   [[nodiscard]] std::unique_ptr<DurableJournal> ReadDisk(uint64_t node) const;
   Holders FindHolders(const env::Acknowledgement& record, const loglets::Needs& group,
                       size_t wanted, Evidence evidence);
-  // As the running metastore voters have it.
+  // As the metastore's voters have it. None if the disk of one that is down cannot be read.
   [[nodiscard]] std::optional<virtuallog::Chain> NewestChain(const std::string& log) const;
   using Disks = std::map<uint64_t, std::unique_ptr<DurableJournal>>;
   std::string FindDisagreement(const Disks& disks, const LogletId& id, Offset end) const;

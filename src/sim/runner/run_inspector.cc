@@ -10,6 +10,7 @@ namespace {
 // A state is checked after about one change for each so many of its bytes.
 constexpr size_t kBytesACheck = 2048;
 constexpr uint64_t kAcknowledgementsACheck = 4;
+constexpr uint64_t kDeliveriesACheck = 16;
 // A check goes through all batches in flight, so it lets one acknowledgement pass for so many.
 constexpr uint64_t kEffortAnAcknowledgement = 8;
 // A run that measures has much more load, and is not meant to find bugs.
@@ -51,7 +52,51 @@ void RunInspector::OnElected(const env::Election& election) {
   if (!lack.empty()) report_.Fail(kDurabilityRule, "when its leader was elected, " + lack);
 }
 
+void RunInspector::OnDelivered(env::Acknowledgement batch) {
+  if (batch.marked) {
+    const auto [highest, added] = delivered_.try_emplace(batch.loglet, batch.offset);
+    if (!added && batch.offset <= highest->second) return;
+    highest->second = batch.offset;
+  } else if (skips_ > 0 ||
+             dice_() % (kDeliveriesACheck * (measures_ ? kRarerWhenMeasuring : 1)) != 0) {
+    return;
+  }
+  using Evidence = ReplicaOracle::Evidence;
+  const std::string lack =
+      oracle_.FindUndurable(batch, batch.marked ? Evidence::kJournalsOrDisks : Evidence::kJournals);
+  if (!lack.empty()) report_.Fail(kDurabilityRule, "when it was delivered, " + lack);
+  skips_ += oracle_.TakeEffort() / kEffortAnAcknowledgement;
+}
+
+void RunInspector::OnSealed(const env::SealedLoglet& sealed) {
+  std::set<Replica> answered;
+  for (const auto& [replica, promise] : promises_[env::SealSubject(sealed.loglet)])
+    answered.insert(replica);
+  const std::string lack = oracle_.FindUndurable(sealed, answered);
+  if (!lack.empty()) report_.Fail(kDurabilityRule, "when its seal succeeded, " + lack);
+}
+
+void RunInspector::OnPromised(const env::Promiser& who, const env::Promise& answered,
+                              const env::Promise& stored) {
+  promises_[who.subject][who.replica] = answered;
+  if (stored.Keeps(answered) || oracle_.IsExcused(who.replica)) return;
+  report_.Fail(kDurabilityRule, absl::StrCat("node ", who.replica.node.value(), " answered with ",
+                                             who.subject, " before that was durable"));
+}
+
+void RunInspector::OnRecovered(const env::Promiser& who, const env::Promise& held) {
+  const auto subject = promises_.find(who.subject);
+  if (subject == promises_.end()) return;
+  const auto answered = subject->second.find(who.replica);
+  if (answered == subject->second.end() || held.Keeps(answered->second) ||
+      oracle_.IsExcused(who.replica))
+    return;
+  report_.Fail(kDurabilityRule, absl::StrCat("node ", who.replica.node.value(), " has forgotten ",
+                                             who.subject, ", which it had answered with"));
+}
+
 void RunInspector::OnAcknowledged(env::Acknowledgement batch) {
+  if (batch.after_seal) return due_.push_back(std::move(batch));
   const uint64_t one_in = kAcknowledgementsACheck * (measures_ ? kRarerWhenMeasuring : 1);
   if (skips_ > 0) {
     --skips_;

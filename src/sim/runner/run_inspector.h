@@ -1,5 +1,5 @@
 // The inspector of an experiment. It samples the invariants of the cores, compares what the
-// processes must agree on, and has acknowledgements checked against the disks.
+// processes must agree on, and has what they rely on checked against the disks.
 #ifndef VLOG_SIM_RUNNER_RUN_INSPECTOR_H_
 #define VLOG_SIM_RUNNER_RUN_INSPECTOR_H_
 
@@ -28,6 +28,11 @@ class RunInspector final : public env::Inspector {
   [[nodiscard]] const ProtocolLimits& limits() const override { return limits_; }
   void OnElected(const env::Election& election) override;
   void OnAcknowledged(env::Acknowledgement batch) override;
+  void OnDelivered(env::Acknowledgement batch) override;
+  void OnSealed(const env::SealedLoglet& sealed) override;
+  void OnPromised(const env::Promiser& who, const env::Promise& answered,
+                  const env::Promise& stored) override;
+  void OnRecovered(const env::Promiser& who, const env::Promise& held) override;
 
   // After each step.
   void Turn() {
@@ -45,8 +50,11 @@ class RunInspector final : public env::Inspector {
   RunReport& report_;
   std::minstd_rand dice_;  // The run must not depend on the samples.
   std::map<std::string, std::string> agreed_;
-  int eager_ = 0;       // so many more acknowledgements are all checked
-  uint64_t skips_ = 0;  // so many more are not checked
+  // The last answered promise of each replica, by subject.
+  std::map<std::string, std::map<Replica, env::Promise>> promises_;
+  std::map<LogletId, Offset> delivered_;  // of marked segments: the highest batch that was checked
+  int eager_ = 0;                         // so many more acknowledgements are all checked
+  uint64_t skips_ = 0;                    // so many more are not checked
   uint64_t checked_ = 0;
   uint64_t next_disk_read_ = 0;              // in `checked_`
   std::vector<env::Acknowledgement> due_;    // of this step

@@ -204,6 +204,9 @@ Task<Status> Gateway::Read(Call* call, Handle* handle) {
     co_return absl::FailedPreconditionError(
         "the log is permanently sealed, and has no more records");
   }
+  if (const std::string repair = handle->log->DescribeRepairAt(range.from);
+      !repair.empty() && !call->answered())
+    call->FailAt(scheduler_.Now() + options_.timeout, absl::DeadlineExceededError(repair));
   co_return co_await StreamRecords(call, handle, range, options_.timeout);
 }
 

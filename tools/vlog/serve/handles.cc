@@ -118,7 +118,8 @@ Task<StatusOr<bool>> Handle::EndsWithState() {
   const StatusOr<Lsn> tail = co_await Tail();
   VLOG_CO_RETURN_IF_ERROR(tail);
   if (*tail == Lsn()) co_return false;
-  const std::unique_ptr<virtuallog::Reader> reader = log->NewReader(Lsn(tail->value() - 1));
+  const std::unique_ptr<virtuallog::Reader> reader =
+      log->NewUncheckedReader(Lsn(tail->value() - 1));
   const StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(Now() + kVerdictTime);
   VLOG_CO_RETURN_IF_ERROR(item);
   bool found = false;

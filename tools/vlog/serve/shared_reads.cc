@@ -61,12 +61,15 @@ Task<StatusOr<std::shared_ptr<const Block>>> SharedReads::Get(Lsn lsn, Instant d
   while (waited.ok() && !load->result && !stopped_) waited = co_await load->changed.Wait(deadline);
   --load->waiters;
   if (load->result) co_return *load->result;
-  co_return stopped_ ? absl::CancelledError("the gateway is stopping") : waited;
+  if (stopped_) co_return absl::CancelledError("the gateway is stopping");
+  const std::string repair = log_.DescribeRepairAt(lsn);
+  co_return repair.empty() ? waited : Status(waited.code(), repair);
 }
 
 Task<void> SharedReads::Run(Lsn lsn) {
   const std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(lsn);
   reader->set_read_bytes(kFetchBytes);
+  reader->set_continues();  // Each request has asked for the trim point.
   for (Instant heard = scheduler().Now();;) {
     const std::shared_ptr<Load> load = loads_.at(lsn);
     if (load->waiters == 0 && !stopped_)
