@@ -308,6 +308,8 @@ TEST_CASE("Leaders: one stays if no write quorum has space") {
   world.Append();
   world.nodes.image(2).SetCapacity(world.nodes.image(2).used());
   world.nodes.image(3).SetCapacity(world.nodes.image(3).used());
+  // A leader cannot tell a silent node from one that it is cut off from, and then gives up.
+  world.nodes.fabric.SetCrashNews(env::CrashNews::kReset);
   if (one_is_down) world.nodes.Kill(3);
   while (world.user
              .Run(world.appender->Append(std::string(250'000, 'x'),
