@@ -14,15 +14,25 @@ constexpr int64_t kGraceMillis = 20;
 constexpr Duration kOwnersTime = std::chrono::milliseconds(20);
 constexpr Duration kAttemptTime = std::chrono::milliseconds(500);
 
-// `outcome` is the result only as long as the chain has not moved on.
-Task<void> AskNode(LogContext* context, Acts* acts, SegmentIndex sealed_segment,
-                   std::shared_ptr<Status> outcome) {
-  Status helped = co_await acts->Help(context->log(), sealed_segment);
-  if (helped.ok()) helped = co_await context->Refresh();
-  *outcome = helped.ok()
-                 ? absl::UnavailableError("the reconfiguration has not added the next segment yet")
-                 : helped;
+Task<void> RunAttempt(LogContext* context, Task<Status> attempt,
+                      std::shared_ptr<std::optional<Status>> outcome) {
+  *outcome = co_await std::move(attempt);
   context->news().NotifyAll();
+}
+
+// The result of the attempt, or OK as soon as the segment has a successor. Another process may add
+// that long before the attempt ends.
+Task<Status> UntilPassed(LogContext* context, SegmentIndex sealed_segment, Task<Status> attempt) {
+  const auto outcome = std::make_shared<std::optional<Status>>();
+  context->WatchSoon();
+  context->tasks().Spawn(RunAttempt(context, std::move(attempt), outcome));
+  while (context->chain()->last().index <= sealed_segment) {
+    if (*outcome) co_return **outcome;
+    if (context->closing()) co_return absl::CancelledError("the log is closing");
+    const Status woken = co_await context->news().Wait();
+    VLOG_CO_RETURN_IF_ERROR(woken);
+  }
+  co_return absl::OkStatus();
 }
 
 }  // namespace
@@ -89,8 +99,10 @@ Task<Status> Reconfigurer::HelpNow(SegmentIndex sealed_segment) {
   for (;;) {
     Segment last = context_.chain()->last();
     if (last.index > sealed_segment) co_return absl::OkStatus();
-    if (Acts* acts = context_.ActsToFollow()) co_return co_await AskForHelp(acts, sealed_segment);
-    Status finished = co_await Finish(last, std::string());
+    if (Acts* acts = context_.ActsToFollow())
+      co_return co_await UntilPassed(&context_, sealed_segment, AskForHelp(acts, sealed_segment));
+    Task<Status> finish = Finish(last, std::string());
+    Status finished = co_await UntilPassed(&context_, sealed_segment, std::move(finish));
     // Superseded is as good if the chain has moved on; else another intent came: follow that one.
     if (!finished.ok() && !absl::IsAborted(finished)) co_return finished;
     if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
@@ -99,18 +111,12 @@ Task<Status> Reconfigurer::HelpNow(SegmentIndex sealed_segment) {
   }
 }
 
-// Another process may add the segment long before the node that was asked replies.
+// The result counts only as long as the chain has not moved on.
 Task<Status> Reconfigurer::AskForHelp(Acts* acts, SegmentIndex sealed_segment) {
-  const auto failure = std::make_shared<Status>();
-  context_.WatchSoon();
-  context_.tasks().Spawn(AskNode(&context_, acts, sealed_segment, failure));
-  while (context_.chain()->last().index <= sealed_segment) {
-    VLOG_CO_RETURN_IF_ERROR(*failure);
-    if (context_.closing()) co_return absl::CancelledError("the log is closing");
-    const Status woken = co_await context_.news().Wait();
-    VLOG_CO_RETURN_IF_ERROR(woken);
-  }
-  co_return absl::OkStatus();
+  Status helped = co_await acts->Help(context_.log(), sealed_segment);
+  if (helped.ok()) helped = co_await context_.Refresh();
+  VLOG_CO_RETURN_IF_ERROR(helped);
+  co_return absl::UnavailableError("the reconfiguration has not added the next segment yet");
 }
 
 // A failure shows again when the successor is chosen.
