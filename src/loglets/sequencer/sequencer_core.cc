@@ -181,8 +181,13 @@ void SequencerCore::GiveUpWaiting(Instant now) {
   if (params_.min_in_sync == 0 && !params_.routed()) return;
   drain_until_ = now;
   if (params_.routed()) return ExplainStall();
+  // A set at its minimum cannot drop a laggard, but a spare node can take its place.
+  Offset ahead = proven_;
+  if (!params_.may_shrink()) {
+    for (const ServerFlowCore& flow : flows_) ahead = std::max(ahead, flow.acked());
+  }
   for (size_t server = 0; server < flows_.size(); ++server) {
-    bool lags = flows_[server].acked() <= log_.committed() && proven_ > log_.committed();
+    bool lags = flows_[server].acked() <= log_.committed() && ahead > log_.committed();
     if (lags) laggards_.push_back(params_.replicas[server].node);
   }
 }
