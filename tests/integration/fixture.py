@@ -215,6 +215,17 @@ class Cluster(unittest.TestCase):
         """The same with both streams as one text, as a terminal shows them."""
         return self.run_vlog(*arguments, stderr=subprocess.STDOUT, **options).stdout
 
+    def start_with_large_pair(self, log: str) -> None:
+        """Three nodes, and a log on the first two. The third would need minutes to copy a segment of 20 MB."""
+        self.start(3, "--monitor-rehome-rate", "64KiB")
+        self.vlog("create", log, "--nodes", "1,2", "--replication", "2/2")
+
+    def hide(self, log: str, write) -> None:
+        """Freezes node 2, calls `write`, and waits for a seal that keeps its record on node 1 alone."""
+        self.nodes[1].process.send_signal(signal.SIGSTOP)
+        write()
+        poll(lambda: "on 1 node only" in self.attempt("--log", log, "chain")[1], lambda: "no record is hidden")
+
     def attempt(self, *arguments: str, **variables: str) -> tuple[int, str]:
         """The exit status of a vlog command, and all its output."""
         done = self.run_program(VLOG, *arguments, code=None, stderr=subprocess.STDOUT, **variables)

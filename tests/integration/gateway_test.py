@@ -124,6 +124,18 @@ class Endpoints(Case):
         node.start()
         gateway.await_health(200)
 
+    def test_a_read_of_a_hidden_record_names_the_repair(self):
+        self.start_with_large_pair("a")
+        gateway = self.serve("--timeout", "3s")
+        for _ in range(40):
+            gateway.ask("POST", "/a/records", bytes(500_000))
+        self.hide("a", lambda: gateway.ask("POST", "/a/records", b"hidden", 504))
+        fixture.poll(lambda: "waits for the repair" in gateway.ask("GET", "/a/records?from=40", status=503).body["detail"],
+                     lambda: "the error does not name the repair")
+        self.nodes[1].process.send_signal(signal.SIGCONT)
+        fixture.poll(lambda: gateway.ask("GET", "/a/records?from=40", status=None).status == 200, lambda: "no repair")
+        self.assertEqual(gateway.ask("GET", "/a/records?from=40").body, [{"lsn": 40, "text": "hidden"}])
+
     def test_the_first_event_has_data_only_on_request(self):
         gateway = self.serve()
         position = gateway.ask("POST", "/a/records", b"x").body["position"]

@@ -117,6 +117,18 @@ class Kv(fixture.Cluster):
         server.start()
         server.await_ready()
 
+    def test_a_signal_ends_a_start_that_waits_for_a_hidden_record(self) -> None:
+        self.start_with_large_pair("kv")
+        server = self.server("first", "--cluster", self.addresses())
+        client = Client(server.port)
+        for _ in range(40):
+            self.assertEqual(client.ask("SET", "ballast", "x" * 500_000), "OK")
+        self.hide("kv", lambda: client.socket.sendall(request("SET", "k", "v")))
+        server.kill()
+        server.start()
+        poll(lambda: "waits for the repair" in server.said(), server.said)
+        self.assertEqual(server.kill(signal.SIGTERM), 1)
+
     def test_a_log_of_a_release_gives_the_same_data(self) -> None:
         """Version 0.1.3 wrote an image with one value of each type, and commands behind it."""
         shutil.unpack_archive(os.path.join(CLIENTS, "../../released/kv.tar.xz"), self.folder)
