@@ -58,6 +58,9 @@ size_t MostPerZone(const Needs& group) {
   size_t replicas = group.some_of.size();
   if (replicas == 0) return 0;
   size_t spare = replicas - std::min(replicas, ReplicasNeeded(group, Operation::kFailover));
+  // Each member of an in-sync pair has all records, and a node of another zone can replace the
+  // other. The metastore needs such a zone anyway.
+  if (group.min_in_sync > 0 && replicas == 2) spare = 1;
   return std::min(group.acknowledging() - 1, spare);
 }
 
