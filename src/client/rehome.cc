@@ -42,7 +42,11 @@ std::string Told(const virtuallog::RehomeReport& report, const Misplaced& each, 
                 : each.why +
                       ", and no other node can take a replica (it must be in service and "
                       "reachable" +
-                      (each.policy.strict_zones ? ", and allowed by strict zones)" : ")"));
+                      (each.policy.strict_zones ? ", and allowed by strict zones)" : ")") +
+                      (each.why.find("lacks records") == std::string::npos
+                           ? ""
+                           : ", or no replica has them; 'vlog read' then reports the lost range, "
+                             "which counts as lacking until a trim passes it"));
   }
   std::string text = dry_run ? "would move: " : "moved: ";
   absl::StrAppend(&text, report.what.empty() ? "missing records were copied" : report.what);

@@ -180,7 +180,9 @@ Task<Status> Appender::Resolve() {
       core_.ResolveUnknown(each.first, absl::UnknownError(absl::StrCat(
                                            "the record is stored at LSN ",
                                            (segment_.base + it->second.value()).value(),
-                                           ", but on fewer replicas than the write quorum")));
+                                           ", but on fewer replicas than the write quorum; it "
+                                           "becomes readable once it is repaired, so appending it "
+                                           "again can duplicate it")));
     } else if (each.from < findings.lost_end) {
       RareBranch("resolve-trimmed");
       core_.ResolveUnknown(each.first, CannotCheck(context_.log()));

@@ -51,10 +51,11 @@ Task<StatusOr<Lsn>> FindFirstHidden(LogContext& context, Lsn tail) {
 std::string DescribeRepairAt(const LogContext& context, Lsn position) {
   const Segment* segment = context.chain()->Find(position);
   if (segment == nullptr || HasCopies(context, segment->index)) return "";
-  return absl::StrCat("the record at LSN ", position.value(), " waits for the repair of segment ",
-                      segment->index.value(),
-                      ", which was sealed with too few replicas; start the nodes that are down, "
-                      "free disk space or add a node");
+  return absl::StrCat(
+      "the record at LSN ", position.value(), " waits for the repair of segment ",
+      segment->index.value(),
+      ", which was sealed with too few replicas; unless 'vlog status' shows a "
+      "re-replication, start the nodes that are down, free disk space or add a node");
 }
 
 env::Acknowledgement LogContext::ToInspect(const Segment& segment, Offset offset,
