@@ -1,22 +1,13 @@
 #include "base/near_words.h"
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 #include <numeric>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+
 namespace vlog {
-namespace {
-
-std::string Lower(std::string text) {
-  auto lower = [](unsigned char c) { return static_cast<char>(std::tolower(c)); };
-  std::transform(text.begin(), text.end(), text.begin(), lower);
-  return text;
-}
-
-}  // namespace
-
 size_t EditDistance(const std::string& a, const std::string& b) {
   // Of the beginning of `a` before the last letter, with it, and with the next one.
   std::vector<size_t> before(b.size() + 1);
@@ -36,7 +27,7 @@ size_t EditDistance(const std::string& a, const std::string& b) {
 }
 
 std::vector<std::string> NearWords(const std::string& word, const std::vector<std::string>& words) {
-  std::string wanted = Lower(word);
+  std::string wanted = absl::AsciiStrToLower(word);
   std::vector<std::string> result;
   std::multimap<size_t, std::string> near;
   for (const std::string& each : words) {

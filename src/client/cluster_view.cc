@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_join.h"
+
 namespace vlog::client {
 
 DiskId ClusterView::DiskOf(NodeId node) const {
@@ -47,11 +49,7 @@ loglets::Zones ClusterView::Zones() const {
 std::vector<NodeId> ClusterView::InService() const { return NodesOf(directory.default_acceptors); }
 
 std::string Listed(const std::vector<NodeId>& nodes) {
-  std::string text;
-  for (NodeId node : nodes) {
-    absl::StrAppend(&text, text.empty() ? "" : ", ", node.value());
-  }
-  return text.empty() ? "none" : text;
+  return nodes.empty() ? "none" : absl::StrJoin(nodes, ", ", absl::StreamFormatter());
 }
 
 std::vector<NodeId> NodesOf(const std::vector<Replica>& replicas) {

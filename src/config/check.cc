@@ -3,6 +3,7 @@
 #include <set>
 
 #include "absl/strings/str_join.h"
+#include "base/json_text.h"
 #include "config/loader.h"
 #include "config/values.h"
 
@@ -105,9 +106,9 @@ void ConfigLoader::CheckSizes() {
 void ConfigLoader::CheckKind(const std::vector<std::string>& kinds) {
   const std::string& kind = loaded_.config.new_logs.kind;
   if (kinds.empty() || std::find(kinds.begin(), kinds.end(), kind) != kinds.end()) return;
-  std::string why = "is " + QuotedText(kind) + ", which is not a loglet type";
+  std::string why = "is " + JsonString(kind) + ", which is not a loglet type";
   std::optional<std::string> meant = ClosestName(kind, kinds);
-  if (meant) why += "; did you mean " + QuotedText(*meant) + "?";
+  if (meant) why += "; did you mean " + JsonString(*meant) + "?";
   if (!meant) why += "; the types are: " + absl::StrJoin(kinds, ", ");
   ReportKey("new_logs.kind", why);
 }
@@ -148,7 +149,7 @@ void ConfigLoader::CheckTls() {
   if (config.tls.dir.empty() && config.tls.mode != "off") {
     ReportKey(
         "tls.mode",
-        "is " + QuotedText(config.tls.mode) +
+        "is " + JsonString(config.tls.mode) +
             ", but tls.dir is not set; create certificates with 'vlog cert make' and set tls.dir");
   }
   StatusOr<env::Address> listen = ParseAddress(config.network.listen);

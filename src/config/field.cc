@@ -61,7 +61,7 @@ Status CheckChoice(const ConfigKey& key, std::string_view text) {
   }
   std::string why = "is not " + DescribeConfigType(key);
   std::optional<std::string> meant = ClosestName(text, key.choices);
-  if (meant) why += "; did you mean " + QuotedText(*meant) + "?";
+  if (meant) why += "; did you mean " + JsonString(*meant) + "?";
   return absl::InvalidArgumentError(why);
 }
 
@@ -137,13 +137,13 @@ Status SetConfigField(const ConfigKey& key, std::string_view text, ConfigField f
 }
 
 std::string ConfigFieldText(const ConfigKey& key, ConfigField field) {
-  if (auto* text = std::get_if<std::string*>(&field)) return QuotedText(**text);
+  if (auto* text = std::get_if<std::string*>(&field)) return JsonString(**text);
   uint64_t number = 0;
   if (auto* count = std::get_if<uint64_t*>(&field)) number = **count;
   if (auto* id = std::get_if<NodeId*>(&field)) number = (*id)->value();
   if (auto* duration = std::get_if<Duration*>(&field)) number = Nanoseconds(**duration);
   std::string text = NumberText(key, number);
-  return key.type == ConfigType::kInteger ? text : QuotedText(text);
+  return key.type == ConfigType::kInteger ? text : JsonString(text);
 }
 
 std::string DescribeConfigType(const ConfigKey& key) {
@@ -170,7 +170,7 @@ std::string DescribeConfigType(const ConfigKey& key) {
   }
   std::string choices;
   for (const std::string& choice : key.choices) {
-    choices += (choices.empty() ? "" : " or ") + QuotedText(choice);
+    choices += (choices.empty() ? "" : " or ") + JsonString(choice);
   }
   return choices;
 }

@@ -17,6 +17,7 @@ constexpr void AssertToml(bool condition) {
 #include <algorithm>
 #include <set>
 
+#include "base/json_text.h"
 #include "config/flat_file.h"
 #include "config/loader.h"
 #include "config/stores.h"
@@ -197,7 +198,7 @@ class ConfigFile {
       Status set = SetConfigField(row.key, *text, row.field(peer));
       if (set.ok()) return;
       loader_.Report(At(value.source()),
-                     "a peer's " + row.key.key + ": " + QuotedText(*text) + " " + Message(set));
+                     "a peer's " + row.key.key + ": " + JsonString(*text) + " " + Message(set));
       return;
     }
     std::optional<std::string> meant = ClosestName(key.str(), names);

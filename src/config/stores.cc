@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "base/json_text.h"
 #include "config/values.h"
 
 namespace vlog::server {
@@ -87,7 +88,7 @@ std::string StoresText(const keep::Stores& stores) {
     text += "\n[stores." + name + "]\n";
     for (const auto& [key, field] : kStoreTexts) {
       if (store.*field == keep::StoreConfig().*field) continue;
-      absl::StrAppend(&text, key, " = ", QuotedText(store.*field), "\n");
+      absl::StrAppend(&text, key, " = ", JsonString(store.*field), "\n");
     }
     if (!store.path_style) text += "path_style = false\n";
   }

@@ -1,6 +1,7 @@
 // What people read, made from the same table that the parser uses.
 #include <algorithm>
 
+#include "base/json_text.h"
 #include "config/keys.h"
 #include "config/stores.h"
 #include "config/values.h"
@@ -37,7 +38,7 @@ std::string NameOf(const std::string& key) { return key.substr(key.find('.') + 1
 // The default, or an example where there is none, as a TOML file has it.
 std::string ShownValue(const ConfigKey& key) {
   const std::string& text = key.required ? key.example : key.fallback;
-  return key.type == ConfigType::kInteger ? text : QuotedText(text);
+  return key.type == ConfigType::kInteger ? text : JsonString(text);
 }
 
 std::string RangeText(const ConfigKey& key) {

@@ -115,18 +115,4 @@ std::optional<std::string> ClosestName(std::string_view word,
   return best;
 }
 
-std::string QuotedText(std::string_view text) {
-  std::string out = "\"";
-  for (char c : text) {
-    bool control = static_cast<unsigned char>(c) < 0x20 || c == 0x7f;
-    if (c == '"' || c == '\\') out.push_back('\\');
-    if (control) {
-      out += absl::StrFormat("\\u%04X", static_cast<unsigned char>(c));
-    } else {
-      out.push_back(c);
-    }
-  }
-  return out + "\"";
-}
-
 }  // namespace vlog::server

@@ -42,9 +42,6 @@ bool IsLoopback(const env::Address& address);
 std::optional<std::string> ClosestName(std::string_view word,
                                        const std::vector<std::string>& candidates);
 
-// `text` in double quotes, as TOML's basic strings have it. REQUIRES: UTF-8.
-std::string QuotedText(std::string_view text);
-
 }  // namespace vlog::server
 
 #endif  // VLOG_CONFIG_VALUES_H_

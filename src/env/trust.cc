@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <charconv>
-#include <ctime>
+
+#include "absl/time/time.h"
 
 namespace vlog::env {
 namespace {
@@ -148,11 +149,8 @@ bool Lasts(const Certificate& certificate, const TrustRules& rules, WallTime now
 }
 
 std::string DateText(WallTime time) {
-  std::time_t seconds = static_cast<std::time_t>(time.unix_millis / 1000);
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  return absl::StrFormat("%04d-%02d-%02d %02d:%02d UTC", parts.tm_year + 1900, parts.tm_mon + 1,
-                         parts.tm_mday, parts.tm_hour, parts.tm_min);
+  return absl::FormatTime("%E4Y-%m-%d %H:%M UTC", absl::FromUnixMillis(time.unix_millis),
+                          absl::UTCTimeZone());
 }
 
 }  // namespace vlog::env

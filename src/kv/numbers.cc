@@ -80,9 +80,7 @@ bool EqualsIgnoreCase(std::string_view a, std::string_view b) {
 }
 
 std::string Lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = absl::ascii_tolower(c);
-  return lower;
+  return absl::AsciiStrToLower({text.data(), text.size()});
 }
 
 }  // namespace vlog::kv

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "absl/time/time.h"
 #include "base/json_text.h"
 
 namespace vlog::server {
@@ -33,16 +34,8 @@ std::string LogfmtValue(std::string_view value) {
 }  // namespace
 
 std::string TimeText(WallTime time) {
-  using std::chrono::days;
-  using std::chrono::milliseconds;
-  milliseconds since_epoch(time.unix_millis);
-  std::chrono::sys_days day{std::chrono::floor<days>(since_epoch)};
-  std::chrono::year_month_day date(day);
-  std::chrono::hh_mm_ss clock(since_epoch - std::chrono::floor<days>(since_epoch));
-  return absl::StrFormat("%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", static_cast<int>(date.year()),
-                         static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                         clock.hours().count(), clock.minutes().count(), clock.seconds().count(),
-                         clock.subseconds().count());
+  return absl::FormatTime("%E4Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(time.unix_millis),
+                          absl::UTCTimeZone());
 }
 
 const char* LevelName(LogLevel level) {

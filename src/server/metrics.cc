@@ -4,6 +4,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/json_text.h"
@@ -22,10 +23,6 @@ bool IsName(const std::string& name, bool colon) {
     if (!IsNameCharacter(name[i], i == 0, colon)) return false;
   }
   return true;
-}
-
-bool EndsWith(const std::string& text, const std::string& end) {
-  return text.size() >= end.size() && text.compare(text.size() - end.size(), end.size(), end) == 0;
 }
 
 // In a help text a backslash and a line feed are escaped; in a label's value quotes too. Bytes that
@@ -120,12 +117,12 @@ MetricsRegistry::~MetricsRegistry() = default;
 
 void MetricsRegistry::CheckNewFamily(const std::string& name, size_t type) const {
   VLOG_CHECK(IsName(name, true), "a metric has a valid name");
-  VLOG_CHECK(EndsWith(name, "_total") == (type == kCounterType),
+  VLOG_CHECK(absl::EndsWith(name, "_total") == (type == kCounterType),
              "a counter's name ends in _total, and no other's");
   for (const char* part : kHistogramParts) {
     VLOG_CHECK(type != kHistogramType || !families_.contains(name + part),
                "the parts of a histogram are no families of their own");
-    if (!EndsWith(name, part)) continue;
+    if (!absl::EndsWith(name, part)) continue;
     auto whole = families_.find(name.substr(0, name.size() - std::string_view(part).size()));
     VLOG_CHECK(whole == families_.end() || whole->second.type != kHistogramType,
                "the parts of a histogram are no families of their own");

@@ -2,16 +2,13 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_join.h"
+
 namespace vlog::server {
 namespace {
 
 std::string Listed(const std::vector<NodeId>& nodes) {
-  std::string text;
-  for (NodeId node : nodes) {
-    if (!text.empty()) text += ", ";
-    text += std::to_string(node.value());
-  }
-  return text;
+  return absl::StrJoin(nodes, ", ", absl::StreamFormatter());
 }
 
 OriginVerdict Wait(std::string why) {

@@ -211,7 +211,8 @@ TEST_CASE("Scenario file: however a text was saved it says the same") {
   CHECK((Parsed(text.substr(0, text.size() - 1)) == scenario));
   CHECK(
       Error(Replaced("log raft\n\n1s end\nx", "\n", "\r\n")).starts_with("a.vlog:4: found \"x\""));
-  CHECK(Error("\xFF\xFEl\0o\0g\0") == "a.vlog: the file is UTF-16: save it as UTF-8");
+  CHECK(Error("\xFF\xFEl\0o\0g\0") ==
+        "a.vlog: the file is UTF-16 or binary; save it as UTF-8 text");
 
   // The order of lines does not matter, but for events and expectations among themselves.
   Scenario turned = Parsed(

@@ -1,7 +1,6 @@
 #include "chain_text.h"
 
-#include <ctime>
-
+#include "absl/time/time.h"
 #include "archive.h"
 #include "base/json_text.h"
 #include "client/cluster_view.h"
@@ -52,12 +51,8 @@ std::string MovedText(const Segment& segment) {
 }  // namespace
 
 std::string IsoTime(WallTime time) {
-  std::time_t seconds = time.unix_millis / 1000;
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  char text[32];
-  std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
-  return absl::StrFormat("%s.%03dZ", text, time.unix_millis % 1000);
+  return absl::FormatTime("%E4Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(time.unix_millis),
+                          absl::UTCTimeZone());
 }
 
 std::string RehomedJson(const Segment& segment) {

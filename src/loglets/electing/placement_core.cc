@@ -4,6 +4,8 @@
 #include <charconv>
 #include <sstream>
 
+#include "absl/strings/str_join.h"
+
 namespace vlog::loglets::electing {
 namespace {
 
@@ -133,9 +135,7 @@ StatusOr<NodeId> ChooseLeader(const Wanted& wanted, const Params& params, const 
 }
 
 std::string Listed(const std::vector<NodeId>& nodes) {
-  std::string text;
-  for (NodeId node : nodes) absl::StrAppend(&text, text.empty() ? "" : ", ", node.value());
-  return text;
+  return absl::StrJoin(nodes, ", ", absl::StreamFormatter());
 }
 
 // An outage must not hide that the wish would be refused after it, too.

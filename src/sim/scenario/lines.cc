@@ -2,18 +2,16 @@
 
 #include <algorithm>
 
+#include "base/user_text.h"
 #include "sim/scenario/line_reader.h"
 
 namespace vlog::scenario {
 
 StatusOr<std::vector<Line>> SplitLines(std::string_view text) {
-  for (std::string_view mark : {"\xFF\xFE", "\xFE\xFF"}) {
-    if (text.starts_with(mark)) {
-      return absl::InvalidArgumentError("the file is UTF-16: save it as UTF-8");
-    }
-  }
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  std::string plain(text);
+  const Status stripped = StripByteOrderMark("the file", &plain);
+  VLOG_RETURN_IF_ERROR(stripped);
+  text = plain;
 
   std::vector<Line> lines;
   for (size_t number = 1; !text.empty(); ++number) {

@@ -1,48 +1,26 @@
 #include "sim/trace/proto_fields.h"
 
-#include <optional>
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/wire_format_lite.h>
 
 namespace vlog::trace {
-namespace {
-
-std::optional<uint64_t> TakeVarint(std::string_view* data) {
-  uint64_t value = 0;
-  for (int shift = 0; shift < 64 && !data->empty(); shift += 7) {
-    auto byte = static_cast<unsigned char>(data->front());
-    data->remove_prefix(1);
-    value |= static_cast<uint64_t>(byte & 0x7F) << shift;
-    if ((byte & 0x80) == 0) return value;
-  }
-  return std::nullopt;
-}
-
-}  // namespace
 
 ProtoFields::ProtoFields(std::string_view data) {
-  constexpr uint64_t kVarint = 0;
-  constexpr uint64_t kFixed64 = 1;
-  constexpr uint64_t kBytes = 2;
-  constexpr uint64_t kFixed32 = 5;
-  while (!data.empty()) {
-    std::optional<uint64_t> tag = TakeVarint(&data);
-    if (!tag) return;
-    auto field = static_cast<uint32_t>(*tag >> 3);
-    uint64_t wire = *tag & 7;
-    uint64_t size = wire == kFixed64 ? 8 : wire == kFixed32 ? 4 : 0;
-    if (wire == kVarint || wire == kBytes) {
-      std::optional<uint64_t> value = TakeVarint(&data);
-      if (!value) return;
-      if (wire == kVarint) {
-        numbers_[field] = *value;
-        continue;
-      }
-      size = *value;
-    } else if (size == 0) {
+  using Wire = google::protobuf::internal::WireFormatLite;
+  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(data.data()),
+                                            static_cast<int>(data.size()));
+  while (const uint32_t tag = in.ReadTag()) {
+    const auto field = static_cast<uint32_t>(Wire::GetTagFieldNumber(tag));
+    if (Wire::GetTagWireType(tag) == Wire::WIRETYPE_VARINT) {
+      if (!in.ReadVarint64(&numbers_[field])) return;
+    } else if (Wire::GetTagWireType(tag) == Wire::WIRETYPE_LENGTH_DELIMITED) {
+      int size = 0;
+      if (!in.ReadVarintSizeAsInt(&size) || !in.Skip(size)) return;
+      texts_[field] =
+          data.substr(static_cast<size_t>(in.CurrentPosition() - size), static_cast<size_t>(size));
+    } else if (!Wire::SkipField(&in, tag)) {
       return;
     }
-    if (size > data.size()) return;
-    texts_[field] = data.substr(0, size);
-    data.remove_prefix(size);
   }
 }
 

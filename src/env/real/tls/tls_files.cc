@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "absl/strings/str_join.h"
 #include "env/real/posix_files.h"
 #include "env/real/tls/tls_issuer.h"
 
@@ -31,9 +32,7 @@ Status FileError(int error, const std::string& path) {
 }
 
 std::string Joined(const std::vector<std::string>& words) {
-  std::string text;
-  for (const std::string& word : words) text += (text.empty() ? "" : ", ") + word;
-  return text.empty() ? "none" : text;
+  return words.empty() ? "none" : absl::StrJoin(words, ", ");
 }
 
 bool IsCalled(const std::string& pair, std::string name) {
