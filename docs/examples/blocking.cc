@@ -17,7 +17,7 @@ int main(int argc, char** argv) {
   vlog::Status swapped = (*log)->Reconfigure("", "a new segment, under the running log");
   auto read = (*log)->Read(*lsn);
   if (!swapped.ok() || !read.ok()) return 1;
-  for (const vlog::embedded::LogRecord& record : read->records) {
+  for (const vlog::blocking::LogRecord& record : read->records) {
     std::printf("%d %s\n", static_cast<int>(record.lsn.value()), record.payload.c_str());
   }
   return (*log)->Close().ok() ? 0 : 1;

@@ -53,7 +53,7 @@ struct PeerStatus {
 
 // How connections to and from this node are protected.
 struct TlsStatus {
-  std::string mode;  // "off", "both" or "required"; "": of an older version
+  std::string mode;  // "off", "both" or "required"
   struct End {
     std::string name;  // "node/3", "ca"
     WallTime ends;
@@ -64,7 +64,7 @@ struct TlsStatus {
   std::vector<std::string> plain;     // processes that are connected without a certificate
   std::string cut_off = {};  // why certificates keep the node from its cluster; one of `problems`
   std::string alarm = {};    // another one, that /readyz reports; not sent to clients
-  std::vector<std::string> keys = {};  // env::Certificate::keys; empty: of an older version
+  std::vector<std::string> keys = {};  // env::Certificate::keys
   friend bool operator==(const TlsStatus&, const TlsStatus&) = default;
 };
 
@@ -203,11 +203,10 @@ struct Members {
   std::string cluster_name;
   std::map<NodeId, Member> nodes;
   NewLogs new_logs;
-  // The next three are empty if the node is of an older version.
   uint64_t cluster_incarnation = 0;  // see rpc::Identity
   std::vector<NodeId> voters = {};
   std::vector<NodeId> removed = {};
-  uint64_t max_record_bytes = 0;               // limits.record; 0: of an older version
+  uint64_t max_record_bytes = 0;               // limits.record
   std::optional<Duration> tls_grace = {};      // tls.grace, of a node with certificates
   std::map<std::string, bool> protocols = {};  // that it has registered; true: with Quorum::kAll
   friend bool operator==(const Members&, const Members&) = default;

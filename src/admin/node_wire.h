@@ -43,7 +43,7 @@ struct Roster {
 struct Vitals {
   Duration round_trip{0};        // rpc::PeerHealth::longest_round_trip()
   rpc::PeerDisks::Known served;  // the last life of each disk that is known to have served
-  WallTime now = {};             // 0 from older versions
+  WallTime now = {};
   std::optional<uint64_t> disk_free = {};  // bytes
 };
 

@@ -29,7 +29,7 @@ struct Condition {
   // An earlier copy may still arrive. This one must write even if it changes nothing, because only
   // a write makes the condition false.
   bool repeated = false;
-  // Of a setting: any later setting makes the condition false. Version 0.1.8 ignores this.
+  // Of a setting: any later setting makes the condition false.
   bool strict = false;
   SharedGate gate = {};  // stays in the caller's process
 };

@@ -27,7 +27,7 @@ namespace {
 // A client stores nothing.
 constexpr char kNoDisk[] = "/nonexistent";
 constexpr int kUnwindTurns = 8;
-// Where the nodes do not say, as those of older versions.
+// The default type if the nodes name none.
 constexpr char kFirstKind[] = "sequencer";
 
 // "node 2 at HOST:PORT, node 3 at HOST:PORT"

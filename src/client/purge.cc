@@ -19,7 +19,7 @@ StatusOr<std::set<std::string>> LogsWithReplicas(const ClusterView& view) {
     if (!node.serves() || node.status.loglets.size() < node.status.loglet_count)
       return absl::UnavailableError(absl::StrCat(
           "nothing was purged, because node ", number.value(),
-          node.serves() ? " did not list all its replicas; upgrade it, or trim the logs"
+          node.serves() ? " did not list all its replicas; trim the logs, and try again"
                         : " is down; start or remove it"));
     for (const server::LogletStatus& each : node.status.loglets) {
       if (each.loglet.tail > Offset()) logs.insert(each.loglet.id.log);
@@ -58,9 +58,6 @@ Task<StatusOr<PurgeResult>> Purge(Cluster* cluster, bool dry_run, Progress tell)
       call.request.logs.push_back(std::move(names.back()));
     StatusOr<server::ActReply> reply = co_await cluster->caller().Run(std::move(call));
     VLOG_CO_RETURN_IF_ERROR(reply);
-    if (!reply->done)
-      co_return absl::UnavailableError(
-          "a node runs a version that cannot purge; upgrade all nodes first");
     result.purged += reply->lsn.value();
     if (tell && !names.empty())
       tell(absl::StrCat("purged ", result.purged, " of ", all, " names of deleted logs"));

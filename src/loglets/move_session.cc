@@ -7,18 +7,12 @@
 namespace vlog::loglets {
 namespace {
 
-// For a node that gives no advice, such as one of version 0.1.6.
+// For a node that gives no advice.
 constexpr uint64_t kUnadvisedRate = uint64_t{50} << 20;
 constexpr uint64_t kUrgentBytes = uint64_t{16} << 20;
 constexpr Duration kGiveUpPoll = std::chrono::milliseconds(100);
 
 }  // namespace
-
-uint64_t MoveKey(std::string_view text) {
-  uint64_t hash = 0xcbf29ce484222325;  // FNV-1a
-  for (const char byte : text) hash = (hash ^ static_cast<uint8_t>(byte)) * 0x100000001b3;
-  return hash;
-}
 
 double ShareOf(Offset from, Offset at, Offset to) {
   if (at >= to) return 1;

@@ -21,7 +21,7 @@ inline constexpr Duration kMoveHeartbeat = std::chrono::seconds(1);
 
 struct MoveReport {
   LogletId id;
-  uint64_t key = 0;    // of a move: MoveKey() of the parameters that it replaces
+  uint64_t key = 0;    // of a move: StableHash() of the parameters that it replaces
   uint64_t mover = 0;  // lower for an older mover; 0: it makes no other mover wait
   uint64_t bytes = 0;  // read from the node or written to it since the last report
   double done = 0;     // the share of the segment's move that is complete
@@ -37,8 +37,6 @@ struct MoveAdvice {
   Offset verified;  // by an earlier run of the same verification
 };
 
-// A hash that is the same in all processes.
-uint64_t MoveKey(std::string_view text);
 // How much of [from, to) lies below `at`.
 double ShareOf(Offset from, Offset at, Offset to);
 template <typename Placed>

@@ -7,7 +7,7 @@ namespace vlog::rpc {
 
 void LinkProgress::Sent(size_t bytes, Instant now) {
   constexpr Duration kMarkEvery = std::chrono::milliseconds(10);
-  constexpr size_t kMostMarks = 256;  // a peer of an older version reports nothing
+  constexpr size_t kMostMarks = 256;  // a stalled peer reports nothing
   sent_ += bytes;
   if (marks_.empty() || (now - marks_.back().since >= kMarkEvery && marks_.size() < kMostMarks))
     marks_.push_back({sent_, now});

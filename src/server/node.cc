@@ -195,7 +195,7 @@ Task<Status> Node::StartHosts() {
 }
 
 void Node::RegisterMethods() {
-  // A status costs in proportion to the logs, and older clients ask once for each log that waits.
+  // A status costs in proportion to the logs, and many clients may ask at once.
   auto tell_status = [this, recent = std::map<std::string, rpc::Message>(), until = Instant()](
                          const rpc::Request& request, rpc::Responder respond) mutable {
     if (!request.header.empty() || journal_->streams().streams().size() < kMostLogletsShown)

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "loglets/placement.h"
 #include "registry/lookup.h"
 #include "server/move_table.h"
 #include "virtuallog/reconciler_core.h"
@@ -13,8 +14,7 @@
 namespace vlog::server {
 namespace {
 
-// A complete replica stays this long, for readers with an older chain and for movers of version
-// 0.1.6, which do not report to the MoveTable.
+// A complete replica stays this long, for readers with an older chain.
 constexpr Duration kKeepComplete = std::chrono::seconds(5);
 constexpr Duration kFirstVacatePause = std::chrono::seconds(1);
 constexpr Duration kLongestVacatePause = std::chrono::minutes(1);
@@ -134,7 +134,7 @@ Task<Status> SurplusReplicas::Delete(const HostedReplica* replica, const bool* s
     const StatusOr<virtuallog::Chain> chain = virtuallog::Chain::Decode(read->value);
     VLOG_CO_RETURN_IF_ERROR(chain);
     const virtuallog::Segment* segment = chain->Find(id.segment);
-    if (segment != nullptr && holders.contains(loglets::MoveKey(segment->made.params)))
+    if (segment != nullptr && holders.contains(loglets::StableHash(segment->made.params)))
       co_return absl::AlreadyExistsError("the replica is the target of a move");
   }
   // A move that begins meanwhile can use the replica.

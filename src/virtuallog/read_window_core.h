@@ -19,7 +19,6 @@ class ReadWindow {
   static constexpr size_t kMost = size_t{16} << 20;
   // Of all readers of a process together.
   static constexpr size_t kProcess = size_t{64} << 20;
-  static constexpr Duration kTransitTime = TransitWindow::kTime;
 
   // `in_use`: of kProcess.
   ReadWindow(size_t in_use, Instant now)

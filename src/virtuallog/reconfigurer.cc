@@ -24,7 +24,7 @@ constexpr Duration kExpiredIntentGrace = std::chrono::seconds(2);
 constexpr Duration kShow = std::chrono::seconds(1);
 
 Task<Status> AskNodes(LogContext* context, Acts* acts, ReconfigureRequest request) {
-  // Nodes of older versions do not check which log of this name is meant.
+  // A handle of a deleted log must fail before it asks a node.
   Status same = co_await context->Look();
   VLOG_CO_RETURN_IF_ERROR(same);
   SegmentIndex before = context->chain()->last().index;

@@ -4,7 +4,7 @@
 #include "contract/loglet_suite.h"
 #include "loglets/local/local_core.h"
 #include "loglets/local/local_host.h"
-#include "loglets/memory/memory_loglet.h"
+#include "memory/memory_loglet.h"
 
 namespace vlog::testing::loglet_contract_test {
 namespace {

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "contract/metastore_suite.h"
+#include "memory/memory_metastore.h"
 #include "metastore/file/file_metastore.h"
-#include "metastore/memory/memory_metastore.h"
 #include "metastore/paxos/paxos_metastore.h"
 #include "scenario/acceptor_node.h"
 #include "sim/world/contract_world.h"

@@ -5,6 +5,7 @@
 #include "client/cluster_view.h"
 #include "client/engine_admin.h"
 #include "client/operations.h"
+#include "consume/lease.h"
 #include "metastore/engine/engine_metastore.h"
 #include "scenario/operator_world.h"
 #include "sim/world/sim_engine.h"
@@ -423,6 +424,33 @@ TEST_CASE_METHOD(Attached, "Attach: no write reaches the engine's copy of a chai
   CHECK(absl::IsAborted(admin.Run(late.Write("log", "x", last)).status()));
   CHECK(metastore::IsElsewhere(admin.Run(late.Write("new", "x", Version())).status()));
   CHECK(admin.Run(admin.cluster->metastore().Read("log"))->version == last);
+}
+
+Task<bool> CloseLease(consume::Lease* lease) {
+  co_await lease->Close();
+  co_return true;
+}
+
+TEST_CASE("Lease: on an engine, the handles of one store share the time") {
+  Stage stage(1);
+  const auto acquire = [](Person& person) {
+    const auto lease =
+        person.Run(consume::Lease::Open(*person.cluster, "job", seconds(10))).value();
+    Status acquired = person.Run(lease->Acquire(person.env->scheduler().Now()));
+    (void)person.Run(CloseLease(lease.get()));
+    return acquired;
+  };
+  Person& dead = stage.OnEngine();
+  const auto held = dead.Run(consume::Lease::Open(*dead.cluster, "job", seconds(10))).value();
+  REQUIRE(dead.Run(held->Acquire(dead.env->scheduler().Now())).ok());
+  dead.env->Crash();
+  Person& job = stage.OnEngine();
+  CHECK_THAT(Message(acquire(job)), Catch::Contains("keep this store open and try for another"));
+  stage.nodes.RunFor(seconds(5));
+  CHECK_THAT(Message(acquire(job)), Catch::Contains("holds it"));
+  stage.nodes.RunFor(seconds(5));
+  CHECK_THAT(Message(acquire(stage.OnEngine())), Catch::Contains("holds it"));
+  CHECK(acquire(job).ok());
 }
 
 }  // namespace

@@ -23,9 +23,9 @@ void Certify(NodeWorld& nodes) {
     nodes.fabric.SetCertificate(host, NodeWorld::CertificateOf(env::PeerKind::kOperator, host));
 }
 
-// As the client of 0.1.6: it names an incarnation in its hello, and compares nothing after that.
-struct ReleasedClient {
-  ReleasedClient(NodeWorld& nodes, uint64_t incarnation) : person(nodes, "released") {
+// A client that names an incarnation in its hello, and compares nothing after that.
+struct UncheckedClient {
+  UncheckedClient(NodeWorld& nodes, uint64_t incarnation) : person(nodes, "released") {
     rpc::Identity self;
     self.cluster = nodes.cluster();
     self.cluster_incarnation = std::make_shared<uint64_t>(incarnation);
@@ -97,7 +97,7 @@ TEST_CASE("Identity: old clients reconnect at each stage of the next cluster's s
   old.Connect(1);
   const auto writer = old.Run(old.cluster->CreateLog("first")).value()->NewAppender();
   REQUIRE(old.Run(writer->Append("old")).ok());
-  ReleasedClient released(nodes, old.cluster->members().cluster_incarnation);
+  UncheckedClient released(nodes, old.cluster->members().cluster_incarnation);
   nodes.RunFor(seconds(1));
   Succeed(nodes, how);
 
@@ -148,7 +148,7 @@ TEST_CASE("Identity: a node without an incarnation answers only discovery") {
   NodeWorld nodes(1);
   nodes.Start(1);
   nodes.RunFor(seconds(1));
-  ReleasedClient client(nodes, 0);
+  UncheckedClient client(nodes, 0);
   for (rpc::Method base = rpc::kNodeBase; base <= rpc::kClientBase; base += 0x100) {
     for (rpc::Method method = base; method < base + 32; ++method) {
       CAPTURE(method);
@@ -194,7 +194,7 @@ TEST_CASE("Identity: a client sends no data to a node that has not named its inc
   Person user(nodes, "old");
   user.Connect(2);
   nodes.Crash(1);
-  // Like a node of 0.1.6, it announces nothing when it joins.
+  // This node announces nothing when it joins.
   Person host(nodes, NodeWorld::Host(1));
   const auto incarnation = std::make_shared<uint64_t>(0);
   rpc::Identity self{nodes.cluster(), NodeId(1), Incarnation(1), DiskId(7)};

@@ -5,7 +5,7 @@
 #include "env/sim/sim_env.h"
 #include "loglets/local/local_core.h"
 #include "loglets/local/local_host.h"
-#include "metastore/memory/memory_metastore.h"
+#include "memory/memory_metastore.h"
 #include "sim/runner/sim.h"
 #include "sim/world/run_task.h"
 

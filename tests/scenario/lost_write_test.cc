@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "env/sim/sim_env.h"
-#include "metastore/memory/memory_metastore.h"
+#include "memory/memory_metastore.h"
 #include "sim/world/run_task.h"
 #include "virtuallog/log_context.h"
 

@@ -306,7 +306,10 @@ TEST_CASE("Metastore: a register moves to other acceptors, and its clients follo
     auto all = w.Run(*admin, admin->store->ChangeAcceptors(metastore::kDirectoryLog, next,
                                                            (*directory)->version));
     REQUIRE(all->ok());
-    REQUIRE(w.Run(*admin, admin->store->SetDefaultAcceptors(next, {}))->ok());
+    metastore::MemberChange change;
+    change.join = next;
+    change.leave = {w.ReplicaOf(1), w.ReplicaOf(2), w.ReplicaOf(3)};
+    REQUIRE(w.Run(*admin, admin->store->ChangeMembers(change))->ok());
     // The former acceptors are gone for good.
     for (uint64_t node = 1; node <= 3; ++node) w.CrashNode(node);
     CHECK(w.Read(*old_client)->value == "one");

@@ -8,8 +8,8 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "env/sim/sim_env.h"
-#include "loglets/memory/memory_loglet.h"
-#include "metastore/memory/memory_metastore.h"
+#include "memory/memory_loglet.h"
+#include "memory/memory_metastore.h"
 #include "sim/world/run_task.h"
 
 namespace vlog::virtuallog::monitor_test {

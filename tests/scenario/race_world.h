@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "metastore/memory/memory_metastore.h"
+#include "memory/memory_metastore.h"
 #include "scenario/cluster_world.h"
 #include "sim/world/chain_watch.h"
 #include "sim/world/history_recorder.h"

@@ -7,8 +7,8 @@
 #include <set>
 
 #include "env/sim/sim_env.h"
-#include "loglets/memory/memory_loglet.h"
-#include "metastore/memory/memory_metastore.h"
+#include "memory/memory_loglet.h"
+#include "memory/memory_metastore.h"
 #include "sim/world/run_task.h"
 #include "virtuallog/shared_log.h"
 

@@ -166,7 +166,7 @@ TEST_CASE("Rehome: a flag stays while fewer than W servers can be given all of i
   s.w.RunFor(seconds(5));
   std::shared_ptr<Loglet> knows = s.w.Open(*s.client, s.params, s.end);
   REQUIRE(s.w.Run(*s.client, knows->Trim(Offset(s.records + 2))).ok());
-  // Nodes of 0.1.3 cannot fill holes.
+  // These nodes fail to fill their holes.
   for (uint64_t node : {2, 3})
     s.w.node(node)->dispatcher.Unregister(loglets::sequencer::kPatchMethod);
   CHECK(s.MustRehome().least_copies == 1);

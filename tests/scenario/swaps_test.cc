@@ -297,17 +297,17 @@ TEST_CASE("Preferred leader: a learner may be it, and a drain follows the order"
 
 TEST_CASE("Preferred leader: an operator's choice stays until it fails") {
   Scene scene(3, Named(GENERATE("sequencer", "raft"), {1, 2, 3}));
-  const std::string by = GENERATE("request", "call", "old client");
+  const std::string by = GENERATE("request", "call", "policy");
   CAPTURE(by);
   virtuallog::ReconfigureRequest request{.placement = {.sequencer = NodeId(3)}};
-  if (by == "old client") request.policy = scene.Chain().policy();
+  if (by == "policy") request.policy = scene.Chain().policy();
   if (by == "call") {
     const client::Replication led{.leader = 3};
     REQUIRE(scene.user.Run(client::SetReplication(scene.user.cluster.get(), "a", led)).ok());
   } else {
     scene.Swap(request);
   }
-  const uint64_t first = by == "old client" ? 1 : 3;
+  const uint64_t first = by == "policy" ? 1 : 3;
   CHECK(scene.First() == first);
   scene.Restart(2);
   scene.nodes.RunFor(seconds(100));

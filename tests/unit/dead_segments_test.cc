@@ -6,7 +6,6 @@
 #include <set>
 
 #include "loglets/tombstones.h"
-#include "unit/journal_node.h"
 
 namespace vlog::loglets::dead_segments_test {
 namespace {
@@ -69,25 +68,6 @@ TEST_CASE("Tombstones: their stream keeps them over checkpoints and restarts") {
   // Whichever proposal had the index.
   CHECK(decoded.dead().Contains({"a", SegmentIndex(2), ProposalId(77)}));
   CHECK(absl::IsDataLoss(TombstoneState().Decode("x")));
-}
-
-Task<Status> Released() { co_return absl::OkStatus(); }
-
-TEST_CASE("Leaving: with a journal alone it drops replicas and refuses to vacate them") {
-  storage::Node node(1);
-  REQUIRE(node.Start().ok());
-  REQUIRE(node.AppendNow(node.StreamFor("replica"), 0, 1).ok());
-  Leaving leaving(*node.journal);
-  int ended = 0;
-  auto end = [&ended] { ++ended; };
-  auto run = [&node](Task<Status> task) {
-    return testing::RunTask(node.world, *node.env, std::move(task)).value();
-  };
-  CHECK(absl::IsInvalidArgument(run(leaving.Vacate(LogletId{}, {"replica"}, end, Released()))));
-  CHECK(node.journal->streams().Find("replica") != nullptr);
-  CHECK(run(leaving.Drop(LogletId{}, {"replica"}, end)).ok());
-  CHECK(node.journal->streams().Find("replica") == nullptr);
-  CHECK(ended == 1);
 }
 
 }  // namespace

@@ -186,16 +186,17 @@ TEST_CASE("Log map: what was cut off is written again elsewhere") {
 
 TEST_CASE("Log map: what is forgotten frees its positions") {
   LogMap map;
-  CHECK_FALSE(map.lowest_position().has_value());
+  CHECK(map.empty());
   map.Append(1, Offset(0), 2, 20, 2);
   map.Append(2, Offset(2), 0, 22, 1);
   map.Append(3, Offset(2), 2, 23, 2);
-  CHECK(map.lowest_position() == 20);
+  CHECK(map.FindIndex(1).value().position == 20);
   map.ForgetBelow(2);
   CHECK_FALSE(map.FindOffset(Offset(0)).has_value());
-  CHECK(map.lowest_position() == 22);
+  CHECK(map.FindIndex(2).value().position == 22);
   map.ForgetBelow(3);
-  CHECK(map.lowest_position() == 23);
+  CHECK_FALSE(map.FindIndex(2).has_value());
+  CHECK(map.FindIndex(3).value().position == 23);
   map.ForgetBelow(4);
   CHECK(map.empty());
 }
@@ -262,7 +263,6 @@ TEST_CASE("Log map: whatever is appended, cut and forgotten, each record is foun
     LogMap decoded = LogMap::Decode(in);
     REQUIRE(in.done());
     CHECK(decoded.runs() == map.runs());
-    CHECK(decoded.lowest_position() == map.lowest_position());
     CheckAgainst(decoded, model);
   }
 }

@@ -89,7 +89,7 @@ Task<int> UndrainNode(Shell& shell, NodeId node);
 Task<int> RemoveNode(Shell& shell, NodeId node, bool allow_fewer_copies);
 Task<int> ReplaceDisk(Shell& shell, NodeId node);
 Task<int> RebalanceLogs(Shell& shell, bool dry_run);
-Task<int> PurgeNames(Shell& shell, bool dry_run, bool yes);
+Task<int> PurgeNames(Shell& shell, bool dry_run);
 Task<int> RehomeSegments(Shell& shell, client::RehomeOptions options);
 
 // `action`: init, status, attach or detach. `nodes`: the addresses for attach.

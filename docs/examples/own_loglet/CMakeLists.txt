@@ -9,7 +9,7 @@ find_package(VirtualLog 0.1 REQUIRED COMPONENTS loglet_suite)
 add_library(single_loglet STATIC
   single_appends.cc single_copy.cc single_core.cc single_host.cc single_kind.cc single_link.cc
   single_loglet.cc single_wire.cc)
-target_link_libraries(single_loglet PUBLIC VirtualLog::rpc VirtualLog::loglet_tombstones)
+target_link_libraries(single_loglet PUBLIC VirtualLog::rpc VirtualLog::loglets)
 
 option(PLANTED_SEAL_BUG "Answer seals with a wrong tail: the suite must notice" OFF)
 if(PLANTED_SEAL_BUG)

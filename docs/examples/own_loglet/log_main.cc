@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
+#include "admin/node_client.h"
 #include "async/task_group.h"
 #include "client/kinds.h"
 #include "env/real/real_env.h"
 #include "metastore/paxos/paxos_metastore.h"
-#include "server/node_client.h"
 #include "single_core.h"
 #include "single_kind.h"
 #include "virtuallog/shared_log.h"

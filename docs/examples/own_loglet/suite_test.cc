@@ -6,9 +6,9 @@
 #include "base/batch.h"
 #include "contract/loglet_suite.h"
 #include "server/kinds.h"
+#include "sim/world/node_world.h"
 #include "single_host.h"
 #include "single_kind.h"
-#include "testing/node_world.h"
 
 namespace {
 

@@ -60,12 +60,6 @@ std::optional<LogMap::Run> LogMap::FindIndex(uint64_t index) const {
   return *above;
 }
 
-std::optional<uint64_t> LogMap::lowest_position() const {
-  std::optional<uint64_t> lowest;
-  for (const Run& run : runs_) lowest = std::min(lowest.value_or(run.position), run.position);
-  return lowest;
-}
-
 void LogMap::EncodeTo(std::string* out) const {
   PutFixed(out, static_cast<uint32_t>(runs_.size()));
   for (const Run& run : runs_) {

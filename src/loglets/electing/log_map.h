@@ -50,8 +50,6 @@ class LogMap {
   // The run that holds the record at `offset` / the entry `index`. None: not mapped.
   std::optional<Run> FindOffset(Offset offset) const;
   std::optional<Run> FindIndex(uint64_t index) const;
-  // The lowest position that is still mapped; none if nothing is.
-  std::optional<uint64_t> lowest_position() const;
   bool empty() const { return runs_.empty(); }
   size_t runs() const { return runs_.size(); }
 

@@ -311,8 +311,8 @@ Task<Status> RehomeRun::Patch(Seat seat) {
   co_return absl::OkStatus();
 }
 
-// What is trimmed anywhere is trimmed on all that hold it. They are asked as clients will ask them:
-// a node of an older version may refuse to serve other members than it knows.
+// What is trimmed anywhere is trimmed on all that hold it. They are asked as clients will ask them,
+// which proves that each serves the new members.
 Task<Status> RehomeRun::SettleHome() {
   ReplicaRequest request;
   Offset trim = request.to = trimmed();

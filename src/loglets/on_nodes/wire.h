@@ -60,7 +60,7 @@ StatusOr<Batch> GetRow(Decoder& row, BodyReader& bodies);
 // As many rows as there are, `most` at most, and nothing behind the last body.
 StatusOr<std::vector<Batch>> GetRows(std::string_view rows, const Bytes& payload, size_t most);
 // Batch::expected of an append's batches: empty if none has one, else 8 bytes each, the offset plus
-// one or 0. Such an append has a method of its own, so that an older node refuses it.
+// one or 0. Such an append has a method of its own.
 bool HasExpected(const std::vector<Batch>& batches);
 std::string PutExpected(const std::vector<Batch>& batches);
 Status GetExpected(std::string_view encoded, std::vector<Batch>* batches);

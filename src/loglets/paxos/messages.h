@@ -98,7 +98,7 @@ struct Prepare {
   Ballot ballot;
   Slot from;
   // The reply must be small, even if it then has no entry, because it shares a connection with
-  // heartbeats and votes. Releases up to 0.1.5 ignore this.
+  // heartbeats and votes.
   bool brief = false;
 };
 

@@ -14,7 +14,7 @@ Task<StatusOr<bool>> RehomeRun::PatchHoles(size_t server, Offset trim) {
     Offset from = request.known_tail;
     StatusOr<ReadReply> reply = co_await client_->Patch(server, request, timeout());
     watch_.Note(reply.status());
-    // A server of an older version or with a full disk keeps its holes, and counts as incomplete.
+    // A server with a full disk keeps its holes, and counts as incomplete.
     if (!reply.ok() || reply->code != ReadCode::kLacks) co_return false;
     NoteStored(server, BodyBytesOf(request.batches));
     words_[server] = reply->word;

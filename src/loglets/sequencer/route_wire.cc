@@ -53,8 +53,7 @@ StatusOr<Route> DecodeRoute(const std::string& header, const Bytes& payload) {
   pb::Route in;
   StatusOr<MemberWords> words = ParseRoute(header, &in);
   VLOG_RETURN_IF_ERROR(words);
-  Route route{
-      {}, std::move(*in.mutable_params()), {}, *std::move(words), in.lean(), Offset(in.skipped())};
+  Route route{{}, std::move(*in.mutable_params()), {}, *std::move(words), Offset(in.skipped())};
   if (in.has_loglet() || in.store().empty()) {
     StatusOr<LogletId> loglet = on_nodes::Get(in.loglet());
     VLOG_RETURN_IF_ERROR(loglet);

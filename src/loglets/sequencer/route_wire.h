@@ -16,14 +16,13 @@ struct Route {
   std::string params;                 // "": the receiver has them
   std::optional<StoreRequest> store;  // with at least one batch
   MemberWords words;
-  bool lean = false;    // the sender takes words from the reply
   Offset skipped = {};  // the sender will not send the committed parcels below it
 };
 
 rpc::Message EncodeRoute(const LogletId& loglet, const std::string& params,
                          const StoreRequest* store, const MemberWords& words, Offset skipped);
 StatusOr<Route> DecodeRoute(const std::string& header, const Bytes& payload);
-// Of the reply to a lean call; its header is never empty.
+// Of a reply; its header is never empty.
 rpc::Message EncodeRouteReply(const MemberWords& words);
 StatusOr<MemberWords> DecodeRouteReply(const std::string& header);
 

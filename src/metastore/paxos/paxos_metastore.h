@@ -67,10 +67,6 @@ class PaxosMetastore final : public ClusterMetastore {
 
   Task<StatusOr<Version>> ChangeAcceptors(std::string log, std::vector<Replica> acceptors,
                                           Version expected) override;
-  // Who votes on logs that are created from now on; and where nodes listen, merged into what is
-  // known. kUnavailable, kUnknown: call again.
-  Task<Status> SetDefaultAcceptors(std::vector<Replica> acceptors,
-                                   std::map<NodeId, std::string> addresses);
   Task<Status> ChangeMembers(MemberChange change) override;
   Task<Status> ChangeAccess(AccessChange change, Act act) override;
   Task<StatusOr<Directory>> ReadDirectory() override;

@@ -40,10 +40,6 @@ class Clients {
   void Turn();
 
   bool IsUp(uint32_t number) const { return all_.at(number - 1).client != nullptr; }
-  // REQUIRES: it is up.
-  const loglets::LogletFactory& FactoryOf(uint32_t number) const {
-    return all_.at(number - 1).client->factory();
-  }
   // Of a writer or reader that has its log open; otherwise null.
   ClientWork* WorkOf(uint32_t number) const { return all_.at(number - 1).work.get(); }
   // 0: no client has this host.

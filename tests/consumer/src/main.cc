@@ -13,7 +13,7 @@ int main(int, char** argv) {
   if (!lsn.ok()) return 1;
   auto read = (*log)->Read(*lsn);
   if (!read.ok()) return 1;
-  for (const vlog::embedded::LogRecord& record : read->records) {
+  for (const vlog::blocking::LogRecord& record : read->records) {
     std::printf("%d %s\n", static_cast<int>(record.lsn.value()), record.payload.c_str());
   }
   return (*log)->Close().ok() ? kFine : 1;

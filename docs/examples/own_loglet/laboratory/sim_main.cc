@@ -1,10 +1,10 @@
 // The laboratory with the single kind: plays scenario files as vlog-sim does.
+#include "sim/runner/sim_main.h"
 #include "client/kinds.h"
 #include "server/kinds.h"
 #include "single_host.h"
 #include "single_kind.h"
 #include "single_wire.h"
-#include "testing/lab/sim_main.h"
 
 namespace {
 

@@ -2,7 +2,7 @@
 #define VLOG_LOGLETS_LOGLET_H_
 
 #include "env/env.h"
-#include "loglets/memory/memory_loglet.h"  // BAD
+#include "loglets/local/local_loglet.h"    // BAD
 #include "storage/journal.h"               // BAD
 
 #endif  // VLOG_LOGLETS_LOGLET_H_

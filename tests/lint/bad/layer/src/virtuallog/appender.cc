@@ -1,3 +1,3 @@
-#include "loglets/memory/memory_loglet.h"  // BAD
-#include "storage/journal.h"               // BAD
 #include <metastore/file/file_metastore.h>  // BAD
+#include "loglets/local/local_loglet.h"     // BAD
+#include "storage/journal.h"                // BAD

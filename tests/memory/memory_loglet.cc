@@ -1,4 +1,4 @@
-#include "loglets/memory/memory_loglet.h"
+#include "memory/memory_loglet.h"
 
 #include <algorithm>
 #include <map>

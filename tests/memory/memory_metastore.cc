@@ -1,4 +1,4 @@
-#include "metastore/memory/memory_metastore.h"
+#include "memory/memory_metastore.h"
 
 namespace vlog::metastore {
 

@@ -1,7 +1,7 @@
 // The reference loglet: everything in the memory of one process. The oracle of the contract suite,
 // and a log for tests; nothing survives the process.
-#ifndef VLOG_LOGLETS_MEMORY_MEMORY_LOGLET_H_
-#define VLOG_LOGLETS_MEMORY_MEMORY_LOGLET_H_
+#ifndef VLOG_TESTS_MEMORY_MEMORY_LOGLET_H_
+#define VLOG_TESTS_MEMORY_MEMORY_LOGLET_H_
 
 #include <memory>
 
@@ -17,4 +17,4 @@ std::unique_ptr<LogletKind> NewMemoryKind(env::Env& env);
 
 }  // namespace vlog::loglets
 
-#endif  // VLOG_LOGLETS_MEMORY_MEMORY_LOGLET_H_
+#endif  // VLOG_TESTS_MEMORY_MEMORY_LOGLET_H_

@@ -1,6 +1,6 @@
 // The reference metastore: everything in memory. The oracle of the contract suite.
-#ifndef VLOG_METASTORE_MEMORY_MEMORY_METASTORE_H_
-#define VLOG_METASTORE_MEMORY_MEMORY_METASTORE_H_
+#ifndef VLOG_TESTS_MEMORY_MEMORY_METASTORE_H_
+#define VLOG_TESTS_MEMORY_MEMORY_METASTORE_H_
 
 #include <map>
 
@@ -26,4 +26,4 @@ class MemoryMetastore final : public Metastore {
 
 }  // namespace vlog::metastore
 
-#endif  // VLOG_METASTORE_MEMORY_MEMORY_METASTORE_H_
+#endif  // VLOG_TESTS_MEMORY_MEMORY_METASTORE_H_

@@ -1,1 +1,0 @@
-"""Describes the public interfaces of a source tree as sets of facts; see tools/compat."""
