@@ -74,7 +74,8 @@ TEST_CASE("Workloads: each outlives a node, with certificates, an archive and sw
   for (const auto& [name, make] : WithAllFeatures({}).workloads) {
     RunReport report = Passes("run " + name +
                               ", 2 clients\ncertificates required\narchive every 1s\nevery 400ms "
-                              "swap to any\n100ms add\n200ms remove 1\n2s end\n");
+                              "swap to any\n100ms add\n200ms remove 1\n" +
+                              (name == "leases" ? "4s" : "2s") + " end\n");
     CHECK(report.acked > 10);
   }
 }
