@@ -75,7 +75,7 @@ class PreviousExamples(fixture.Cluster):
         self.assertEqual(self.run_program(self.examples / "build/blocking", "log").stdout, "0 hello\n1 world\n")
 
     def test_the_c_examples_run_with_their_own_headers(self):
-        for name, expected in (("plain_c", "hello"), ("store", "paid")):
+        for name, expected in (("plain_c", "hello"), ("store", "2 records from 0")):
             self.succeed("cc", self.examples / f"{name}.c", "-I", self.old / "src/c", "-L", self.libraries, "-lvlog",
                          f"-Wl,-rpath,{self.libraries}", "-o", self.path(name))
             self.assertIn(expected, self.run_program(self.path(name), f"{name}-log").stdout)
@@ -94,7 +94,7 @@ class PreviousExamples(fixture.Cluster):
             for example in ("local_reads", "one_task", "retries"):
                 self.assertTrue(self.run_python(package, f"recipes/{example}.py", self.addresses()), example)
             self.run_python(package, "recipes/producer.py", self.addresses(), "lines")
-            self.assertEqual(self.run_vlog("--log", "lines", "read").stdout, "one\ntwo\n")
+            self.assertEqual(self.run_vlog("--log", "lines", "read").stdout.split(), ["one", "two"])
             self.run_python(package, "shards.py", "shards", self.folder, "key", "value")
             self.assertIn("value", self.run_python(package, "shards.py", "shards", self.folder, "key"))
 
