@@ -30,11 +30,15 @@ size_t MinInSync(const sequencer::Wanted& wanted, size_t count, size_t healthy) 
   return std::min(least, capped ? count : std::max<size_t>(count, wanted.previous->min_in_sync));
 }
 
+bool IsLaggard(NodeId node, const on_nodes::Census& census) {
+  auto names = [node](const auto& each) { return on_nodes::Contains(each.second.laggards, node); };
+  return std::ranges::any_of(census, names);
+}
+
 }  // namespace
 
 bool IsInSync(NodeId node, const on_nodes::Census& census) {
-  auto names = [node](const auto& each) { return on_nodes::Contains(each.second.laggards, node); };
-  return !census.at(node).full && !census.at(node).impaired && std::ranges::none_of(census, names);
+  return !census.at(node).full && !census.at(node).impaired && !IsLaggard(node, census);
 }
 
 StatusOr<sequencer::Copies> ChooseMembers(const sequencer::Wanted& wanted,
@@ -60,7 +64,10 @@ StatusOr<sequencer::Copies> ChooseMembers(const sequencer::Wanted& wanted,
   // If the minimum needs one of the others, a slow node is better than one that stores nothing. A
   // member has failed just now, while the complaint about another node may be outdated.
   std::ranges::stable_sort(out_of_sync, candidates.end(), {}, [&](NodeId node) {
-    return std::tuple(census.at(node).full, census.at(node).impaired, wanted.HoldsAll({node}));
+    const on_nodes::NodeAnswer& answer = census.at(node);
+    const bool is_member = wanted.HoldsAll({node});
+    return std::tuple(answer.full, answer.unusable, is_member && IsLaggard(node, census),
+                      answer.impaired, is_member);
   });
   candidates.resize(std::min(
       candidates.size(), std::max(least, static_cast<size_t>(out_of_sync - candidates.begin()))));
