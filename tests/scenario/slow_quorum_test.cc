@@ -58,7 +58,7 @@ TEST_CASE("Slow quorum: a writer does not claim a ledger") {
          "warmup 10s\n100s end\nexpect segments <= 1");
 }
 
-TEST_CASE("Slow quorum: the lasting seeds that found a fault") {
+TEST_CASE("Slow quorum: the lasting seeds that found a fault", "[.][lasting-seeds]") {
   const auto [name, seed] = GENERATE(table<std::string, uint64_t>({
       {"lasting", 67},             // tail checks gave up before the only quorum answered
       {"lasting", 103},            // proposers of the metastore preempted each other forever
