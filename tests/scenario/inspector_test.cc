@@ -326,6 +326,13 @@ TEST_CASE("Swaps: a backlog at the nodes drains on slow disks") {
   for (uint64_t seed = 1; seed <= 6; ++seed) CHECK(RunExperiment(rivals, seed, {}).why.empty());
 }
 
+TEST_CASE("Inspector: a clone need not know what its original has promised since the copy") {
+  const scenario::Scenario cloned = Parsed(
+      "run mixed, 2 clients, 15 % load\nmode checking\n500ms disk 1 cloned\n3.5s swap to "
+      "sequencer\n4.9s end\n");
+  CHECK_THAT(RunExperiment(cloned, GENERATE(1, 2, 3), {}).why, Catch::Equals(""));
+}
+
 TEST_CASE("Built-in simulations: all of a cluster vary, and merged ones keep their names") {
   for (const SimScenario& each : SimScenarios()) {
     if (each.text.empty()) continue;

@@ -26,6 +26,8 @@ class DiskCopies {
   bool busy() const { return node_ != 0; }
   // Whether the node runs on the copy.
   bool Replaces(uint64_t node) const { return node == node_ && real_ != nullptr; }
+  // Whether a second process runs on a copy, beside the node.
+  bool Clones(uint64_t node) const { return node == node_ && beside_; }
 
  private:
   bool AllKnowThatItIsOld();

@@ -73,6 +73,7 @@ class Faults {
   void BeforeDamage(std::function<void(uint64_t node)> tell) { before_damage_ = std::move(tell); }
   // Whether a stale copy is in the place of the node's disk.
   bool RunsOnACopy(uint64_t node) const { return copies_.Replaces(node); }
+  bool HasClone(uint64_t node) const { return copies_.Clones(node); }
   // When a fault last began or ended.
   Instant changed_at() const { return changed_at_; }
   // Whether a client is cut off from any node.

@@ -62,6 +62,8 @@ bool ReplicaOracle::IsExcused(const loglets::NodeLife& replica) const {
          (replica.disk != DiskId() && replica.disk != nodes_.FormattedDisk(node));
 }
 
+bool ReplicaOracle::HasClone(NodeId node) const { return faults_.HasClone(node.value()); }
+
 std::unique_ptr<DurableJournal> ReplicaOracle::ReadDisk(uint64_t node) const {
   if (!nodes_.HasDisk(node) || nodes_.image(node).used() > kLargestCopiedDisk) return nullptr;
   auto disk = std::make_unique<DurableJournal>(nodes_.image(node), kinds_);

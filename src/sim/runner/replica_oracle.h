@@ -52,6 +52,7 @@ class ReplicaOracle {
   [[nodiscard]] bool IsExcused(const Replica& replica) const {
     return IsExcused(loglets::NodeLife{replica.node, Incarnation(), replica.disk});
   }
+  [[nodiscard]] bool HasClone(NodeId node) const;
 
   // The running nodes that have stored this offset of a loglet.
   [[nodiscard]] std::vector<NodeId> HoldersOf(const LogletId& id, Offset offset) const;

@@ -85,6 +85,8 @@ void RunInspector::OnPromised(const env::Promiser& who, const env::Promise& answ
 }
 
 void RunInspector::OnRecovered(const env::Promiser& who, const env::Promise& held) {
+  // A clone lacks what the original has promised since the copy, and is rejected.
+  if (oracle_.HasClone(who.replica.node)) return;
   const auto subject = promises_.find(who.subject);
   if (subject == promises_.end()) return;
   const auto answered = subject->second.find(who.replica);
