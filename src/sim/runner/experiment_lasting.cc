@@ -246,7 +246,8 @@ void Experiment::AwaitRest(LastingFaults lasting, Actions& actions, std::string 
     if (unrest.empty()) unrest = FindUnrepaired(lasting, logs);
     if (unrest.empty()) return;
     const auto grows = [&](const auto& disk) { return disk.second > before->used.at(disk.first); };
-    if (before && std::ranges::any_of(now.used, grows) && !FindUnrepaired(lasting, logs).empty())
+    if (before && (now.records > before->records || (std::ranges::any_of(now.used, grows) &&
+                                                     !FindUnrepaired(lasting, logs).empty())))
       limit = std::min(limit + kRestWindow, latest);
     before = std::move(now);
     const Instant end = world().now() + kRestWindow;

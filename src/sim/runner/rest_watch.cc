@@ -23,6 +23,9 @@ Activity Activity::Of(NodeWorld& nodes, const std::set<uint64_t>& members) {
     now.sent += nodes.fabric.TrafficOf(NodeWorld::Host(node)).sent;
     now.written += nodes.image(node).bytes_written();
     now.used[node] = nodes.image(node).used();
+    if (!nodes.IsUp(node) || nodes.node(node) == nullptr) continue;
+    for (const server::LogletStatus& row : nodes.node(node)->status().loglets)
+      now.records += row.loglet.tail.value();
   }
   return now;
 }

@@ -19,6 +19,7 @@ struct Activity {
   Instant at;
   uint64_t sent = 0;
   uint64_t written = 0;
+  uint64_t records = 0;                        // the sum of the tails of all replicas
   std::map<uint64_t, uint64_t> used;           // bytes on each disk
   std::map<std::string, Version> chains = {};  // by log; the caller fills it
 };
