@@ -550,6 +550,21 @@ TEST_CASE("Seal: race 6, sealers on alternating majorities all end") {
   CHECK(highest == Offset(5));
 }
 
+TEST_CASE("Seal: a member of an in-sync set gets one request of unacknowledged records") {
+  Cluster cluster(2, 2);
+  cluster.params.min_in_sync = 2;
+  cluster.options.repair.chunk_bytes = 1;
+  // A member that has restarted may have lost records that it acknowledged.
+  cluster.restarted = GENERATE(false, true);
+  cluster.Fill(0, 20, 2);
+  cluster.Fill(1, 3, 2);
+  cluster.Begin();
+  cluster.Exchange();
+  CHECK(cluster.result().tail == Offset(cluster.restarted ? 20 : 4));
+  CHECK(cluster.writes == (cluster.restarted ? 17 : 1));
+  CHECK_FALSE(cluster.result().under_replicated());
+}
+
 TEST_CASE("Repair: chunks are bounded and a target that fails is left out") {
   Cluster cluster;
   cluster.options.repair.chunk_bytes = 1;

@@ -58,6 +58,13 @@ void RepairCore::Learn(Offset known) {
   for (size_t server = 0; server < servers_.size(); ++server) Judge(server);
 }
 
+Offset RepairCore::Shorten(Offset tail) {
+  tail_ = std::clamp(tail, known_, tail_);
+  batches_.erase(batches_.lower_bound(tail_), batches_.end());
+  Learn(known_);
+  return tail_;
+}
+
 size_t RepairCore::holders() const {
   return static_cast<size_t>(
       std::count_if(servers_.begin(), servers_.end(),

@@ -81,6 +81,8 @@ class RepairCore {
   void Advance(Instant now);
   // No further server is waited for.
   void StopGathering(Instant now) { gather_until_ = std::min(gather_until_, now); }
+  // Lowers T to `tail`, which is the end of a batch, but not below K. Returns the new T.
+  Offset Shorten(Offset tail);
   void OnRead(QuestionId id, const ReadReply& reply, Instant now);
   void OnWritten(QuestionId id, const ServerWord& word, Instant now);
   void Tick(Instant now);
@@ -135,7 +137,7 @@ class RepairCore {
   const Params params_;
   const RepairOptions options_;
   Offset known_;
-  const Offset tail_;
+  Offset tail_;
   const std::string proposal_;
   const std::optional<Rehoming> rehoming_;
   State state_ = State::kWorking;

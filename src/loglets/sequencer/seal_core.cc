@@ -110,6 +110,10 @@ void SealCore::OnRead(Attempt attempt, QuestionId id, const ReadReply& reply, In
 
 void SealCore::OnWritten(Attempt attempt, QuestionId id, const ServerWord& word, Instant now) {
   if (done_ || attempt != attempt_ || !repair_) return;
+  // An in-sync set may be sealed to get rid of a slow member, so it gives that member one request
+  // of the records that were never acknowledged. Their writers append the others again.
+  if (params_.min_in_sync > 0 && word.code == ServerCode::kOk && !DoubtsATail())
+    tail_ = repair_->Shorten(std::max(MostAcknowledged(), word.durable_tail));
   repair_->OnWritten(id, word, now);
   Judge(now);
 }
