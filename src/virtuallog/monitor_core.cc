@@ -90,7 +90,7 @@ Diagnosis DiagnoseImpaired(const loglets::Needs& needs, NodeHealth& health) {
       std::string why = least > 0 ? health.ImpairmentOf(life.node) : "";
       if (why.empty() || std::cmp_less(std::ranges::count_if(needs.some_of, sound), least))
         continue;
-      return {Liveness::kSuspected, NameOf(life) + " is impaired: " + why};
+      return {Liveness::kSuspected, NameOf(life) + " is impaired: " + why, /*works=*/true};
     }
   }
   return {};

@@ -24,6 +24,7 @@ using LivenessOf = std::function<Liveness(const loglets::NodeLife&)>;
 struct Diagnosis {
   Liveness state = Liveness::kAlive;
   std::string reason;  // for people, if it is not alive
+  bool works = false;  // it takes appends, although it needs an impaired node
 };
 Diagnosis Diagnose(const loglets::Needs& needs, const LivenessOf& of);
 

@@ -196,6 +196,7 @@ Task<Status> Monitor::FailOver(SharedLog* log, SegmentIndex broken, Diagnosis di
   ReconfigureRequest request;
   request.reason = "fail-over: " + diagnosis.reason;
   request.fail_overs = NextFailOver(*chain, env_.WallNow());
+  request.must_move = diagnosis.works;
   std::string what = request.reason;
   bool proven = diagnosis.state == Liveness::kDead;
   StatusOr<bool> done = co_await log->FailOver(broken, std::move(request), proven);

@@ -35,6 +35,8 @@ struct ReconfigureRequest {
   bool allow_fewer_copies = false;
   bool after_failure = false;  // of a repair: the nodes that it leaves out have failed
   SharedGate gate = {};
+  // Of a failover from a loglet that still works: it must change the leader or the replicas.
+  bool must_move = false;
 };
 
 // Thread rule: the context's. The context outlives it. Calls overlap.
@@ -108,6 +110,8 @@ class Reconfigurer {
   Task<Status> ExtendTo(Segment last, loglets::Sealed sealed, Choice choice);
   Task<Status> ClearIntent(ProposalId proposal);
   Task<void> ReserveBeside();
+  // kUnavailable if the failover would choose the same leader and replicas.
+  Task<Status> CheckMoves(SegmentIndex broken, ReconfigureRequest request);
   Task<void> PrepareBeside(Proposal proposal, SegmentIndex index);
 
   LogContext& context_;

@@ -4,6 +4,7 @@
 #include "virtuallog/acts.h"
 #include "virtuallog/monitor_core.h"
 #include "virtuallog/reconfigurer.h"
+#include "virtuallog/swap_guard.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -124,6 +125,20 @@ Task<void> Reconfigurer::PrepareBeside(Proposal proposal, SegmentIndex index) {
   (void)co_await Prepare(std::move(proposal), index);
 }
 
+Task<Status> Reconfigurer::CheckMoves(SegmentIndex broken, ReconfigureRequest request) {
+  const Segment last = context_.chain()->last();
+  if (last.index != broken) co_return absl::OkStatus();
+  const StatusOr<Proposal> successor = co_await Propose(request, last);
+  VLOG_CO_RETURN_IF_ERROR(successor);
+  const loglets::Needs before = NeedsOfProposal(context_.factory(), last.made);
+  const loglets::Needs after = NeedsOfProposal(context_.factory(), *successor);
+  if (!std::ranges::is_permutation(before.all_of, after.all_of) ||
+      !std::ranges::is_permutation(before.some_of, after.some_of))
+    co_return absl::OkStatus();
+  co_return absl::UnavailableError(
+      "the log stays where it is, because no other node can take over (" + request.reason + ")");
+}
+
 Task<StatusOr<bool>> Reconfigurer::FailOver(SegmentIndex broken, ReconfigureRequest request,
                                             bool proven) {
   if (proven) {
@@ -131,6 +146,7 @@ Task<StatusOr<bool>> Reconfigurer::FailOver(SegmentIndex broken, ReconfigureRequ
     context_.tasks().Spawn(ReserveBeside());
   } else {
     Status fresh = co_await context_.Refresh();
+    if (fresh.ok() && request.must_move) fresh = co_await CheckMoves(broken, request);
     VLOG_CO_RETURN_IF_ERROR(fresh);
     Status reserved = co_await context_.Reserve();
     if (!reserved.ok()) {

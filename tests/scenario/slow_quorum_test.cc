@@ -78,6 +78,9 @@ TEST_CASE("Slow quorum: the lasting seeds that found a fault", "[.][lasting-seed
       {"lasting", 2800098},        // a witness vouched for a replica whose disk hung
       {"lasting", 2800102},        // or for one that reached a majority only with such a disk
       {"lasting-three", 3123699679},  // the draw took the only copy of an unrepaired segment
+      {"lasting-three", 31240008},  // a seal copied a whole backlog to the member that it replaced
+      {"lasting-three", 31239981},  // failovers kept choosing the impaired leader again
+      {"lasting-three", 31239997},  // a slow copy to a faulty node counted as unrest
   }));
   CAPTURE(name, seed);
   const RunReport report =
