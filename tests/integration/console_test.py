@@ -70,6 +70,7 @@ class Console(fixture.Cluster):
     def test_it_shows_and_does_nothing_unless_it_is_allowed(self) -> None:
         """Read-only is the default."""
         address = self.open_console()
+        self.assertIn("not a loopback address", self.vlog("console", "--listen", "192.0.2.1:0", code=2))
         self.assertRegex(address, r"^http://127\.0\.0\.1:\d+/$")
         CHROMIUM.look(360, dark=True)
         self.visit(address)

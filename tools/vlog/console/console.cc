@@ -53,16 +53,15 @@ StatusOr<std::unique_ptr<Console>> Console::Open(client::Cluster& cluster, std::
 Status Console::Listen() {
   StatusOr<std::string> numeric = env::HttpServer::LookUp(options_.listen);
   VLOG_RETURN_IF_ERROR(numeric);
-  bool loopback = numeric->starts_with("127.") || numeric->starts_with("[::1]");
-  if (!loopback && !key_.empty()) {
-    return absl::InvalidArgumentError("the access key would be sent in plaintext to " +
-                                      options_.listen +
-                                      ": a console that allows actions listens on 127.0.0.1 only; "
-                                      "use 'ssh -L' for remote access");
+  if (!numeric->starts_with("127.") && !numeric->starts_with("[::1]")) {
+    return absl::InvalidArgumentError(
+        options_.listen +
+        " is not a loopback address, and the console has neither TLS nor a login; listen on "
+        "127.0.0.1, and use 'ssh -L' for remote access");
   }
   env::HttpServerOptions http;
   // The page of a stranger may give his own name the address of this machine.
-  if (loopback) http.hosts = {"localhost"};
+  http.hosts = {"localhost"};
   auto server =
       env::HttpServer::Listen(cluster_.env().scheduler().executor(), *numeric, std::move(http));
   VLOG_RETURN_IF_ERROR(server);
