@@ -53,14 +53,15 @@ StatusOr<std::string> Run::Step(const std::string& name, const StepFunction& ste
   return Unwinding();
 }
 
-Status Run::Sleep(Duration time) {
+Status Run::Sleep(Span time) {
   ++calls_;
-  return ask_({.op = Op::kSleep, .time = time}).what == What::kNothing ? Status() : Unwinding();
+  return ask_({.op = Op::kSleep, .time = time.value}).what == What::kNothing ? Status()
+                                                                             : Unwinding();
 }
 
-StatusOr<std::optional<std::string>> Run::Wait(const std::string& signal, Duration timeout) {
+StatusOr<std::optional<std::string>> Run::Wait(const std::string& signal, Span timeout) {
   ++calls_;
-  Answer answer = ask_({.op = Op::kWait, .name = signal, .time = timeout});
+  Answer answer = ask_({.op = Op::kWait, .name = signal, .time = timeout.value});
   if (answer.what == What::kValue) return std::optional(std::move(answer.text));
   if (answer.what == What::kNothing) return std::optional<std::string>();
   return Unwinding();

@@ -41,16 +41,25 @@ struct StepOptions {
 // IsFailed(): that unwinds the function, and all later calls fail too. One thread at a time.
 class Run {
  public:
+  // Any duration of std::chrono. One that Duration cannot hold, such as hours::max(), is forever.
+  struct Span {
+    template <typename Rep, typename Period>
+    Span(std::chrono::duration<Rep, Period> time)  // NOLINT(google-explicit-constructor)
+        : value(std::chrono::duration<double>(time) >= Duration::max()
+                    ? Duration::max()
+                    : std::chrono::duration_cast<Duration>(time)) {}
+    Duration value;
+  };
   using StepFunction = std::function<StatusOr<std::string>(const std::string& key)>;
 
   // The journaled result. If there is none, it calls `step` with an idempotency key; an error or
   // an exception is a failed try.
   StatusOr<std::string> Step(const std::string& name, const StepFunction& step,
                              StepOptions options = {});
-  Status Sleep(Duration time);
+  Status Sleep(Span time);
   // The value of the oldest signal of this name, or none after the timeout.
   StatusOr<std::optional<std::string>> Wait(const std::string& signal,
-                                            Duration timeout = Duration::max());
+                                            Span timeout = Duration::max());
   [[nodiscard]] const std::string& id() const { return id_; }
 
  private:

@@ -92,6 +92,7 @@ class OnNodes(embedding_rig.Rig):
         flows = self.connect().workflows("shop")
         flows.define("w")(lambda run, _: run.wait("go"))
         flows.start("w", "r")
+        self.assertIn("false", self.vlog("--log", "shop", "flow", "signal", "r", "go", "False", code=2))
         self.vlog("--log", "shop", "flow", "signal", "r", "go", "null")
         threading.Thread(target=flows.work, daemon=True).start()
         self.assertEqual(flows.result("r", PATIENCE), "")

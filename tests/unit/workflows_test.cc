@@ -12,6 +12,11 @@ namespace {
 using Catch::Contains;
 using Text = StatusOr<std::string>;
 
+TEST_CASE("Workflows: a time that nanoseconds cannot hold is forever") {
+  CHECK(flow::Run::Span(std::chrono::hours::max()).value == Duration::max());
+  CHECK(flow::Run::Span(std::chrono::hours(2)).value == std::chrono::hours(2));
+}
+
 TEST_CASE("Workflows: steps are retried, timers fire, and an error parks the run until retry") {
   env::TempDirectory folder;
   std::unique_ptr<Store> store = *embedded::OpenStore(folder.path());

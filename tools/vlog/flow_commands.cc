@@ -1,6 +1,7 @@
 // The flags of vlog flow.
 #include <array>
 
+#include "absl/strings/ascii.h"
 #include "command_line.h"
 #include "exit_code.h"
 #include "flow.h"
@@ -39,6 +40,13 @@ int RunFlow(Shell& shell, const CLI::App& command, FlowArguments arguments) {
                              ? "write it as"
                              : "omit " + std::string(action.flag) + ", which belongs to";
     return Fail(absl::InvalidArgumentError(advice + ": vlog flow " + action.usage));
+  }
+  // Other text than JSON arrives as a string, and the string "False" is true.
+  const std::string value = arguments.words.size() == 3 ? arguments.words[2] : "";
+  const std::string lower = absl::AsciiStrToLower(value);
+  if (value == "None" || (value != lower && (lower == "true" || lower == "false"))) {
+    return Fail(absl::InvalidArgumentError(
+        value + " is not JSON; write true, false or null, or '\"" + value + "\"' for the text"));
   }
   if (!shell.arguments().log_named) {
     return Fail(absl::InvalidArgumentError("name the log of the workflows with --log"));
