@@ -11,6 +11,7 @@ x-node: &node
 
 x-settings: &settings
   VLOG_CLUSTER_ID: ${VLOG_CLUSTER_ID:?set it to 16 hexadecimal digits in the file .env}
+  VLOG_TLS_MODE: "off"  # Anyone who reaches the containers has full access.
   VLOG_PEERS: 1=node1:7400,2=node2:7400,3=node3:7400
   VLOG_CLUSTER: node1:7400,node2:7400,node3:7400  # for vlog inside the containers
 

@@ -33,7 +33,8 @@ Status WithRemedy(const Status& status) {
       "; 'vlog archive repair' re-uploads the records that are still on the nodes");
 }
 
-Task<StatusOr<KeepReply>> DescribeOrigin(std::shared_ptr<Table> table, bool only_access) {
+Task<StatusOr<KeepReply>> DescribeOrigin(std::shared_ptr<Table> table, bool only_access,
+                                         std::string own) {
   KeepReply reply;
   virtuallog::TableOrigin& origin = reply.origin;
   StatusOr<pb::Access> access = co_await ReadAccess(table);
@@ -41,6 +42,7 @@ Task<StatusOr<KeepReply>> DescribeOrigin(std::shared_ptr<Table> table, bool only
     origin = {.writer = access->writer(), .access = access->table(), .access_at = {access->time()}};
   if (only_access) {
     VLOG_CO_RETURN_IF_ERROR(access);
+    if (origin.writer == own) origin = {};  // The cluster has a newer list than its tables.
     co_return reply;
   }
   Status read = co_await table->AdvanceToNewest();
@@ -64,6 +66,24 @@ Task<StatusOr<KeepReply>> DescribeOrigin(std::shared_ptr<Table> table, bool only
   origin.sealed = settings.has_sealed();
   origin.retention = {Duration(settings.keep_for_ns()), settings.keep_bytes()};
   co_return reply;
+}
+
+// Only its writer knows whether a log uses a table. Unfinished tables, and those of version 0.1.4,
+// name none.
+Task<Status> CheckWriter(std::shared_ptr<Table> table, std::string own, std::string named) {
+  const Status read = co_await table->AdvanceToNewest();
+  if (!read.ok() && !absl::IsNotFound(read) && !absl::IsDataLoss(read)) co_return read;
+  std::string writer = table->state().settings().origin().writer();
+  if (writer.empty()) {
+    const StatusOr<pb::Access> access = co_await ReadAccess(table);
+    if (!access.ok() && !absl::IsDataLoss(access.status())) co_return access.status();
+    if (access.ok()) writer = access->writer();
+  }
+  if (writer.empty() || writer == own || writer == named) co_return absl::OkStatus();
+  co_return absl::InvalidArgumentError(absl::StrCat(
+      "the archive table ", table->name(), " belongs to another cluster or directory, ",
+      Printable(writer), ", and may hold the only copy of its records; if that one no longer ",
+      "uses the table, add --writer ", Printable(writer)));
 }
 
 class StoreArchiver final : public keep::Archiver {
@@ -92,6 +112,7 @@ class StoreArchiver final : public keep::Archiver {
     commit.mutable_trim()->set_tail(keeping.floor_tail.value());
     *commit.mutable_settings() = SettingsOf(*log->known_chain(), options);
     commit.mutable_settings()->set_copies(log->IntendedPolicy().copies);
+    commit.mutable_settings()->set_promised_quorum(static_cast<uint32_t>(log->IntendedQuorum()));
     commit.mutable_settings()->mutable_origin()->set_writer(limits_.writer);
     commit.mutable_settings()->mutable_origin()->set_created(commit.time());
     std::string text = CommitText(pb::State(), commit);
@@ -311,9 +332,13 @@ class StoreArchiver final : public keep::Archiver {
   Task<StatusOr<KeepReply>> ServeTable(KeepRequest request) {
     StatusOr<std::shared_ptr<Table>> table = Open(request.archive.store, request.table);
     VLOG_CO_RETURN_IF_ERROR(table);
-    if (request.what == What::kPurge) co_return co_await Purge(&env_, *table, StepEnd());
+    if (request.what == What::kPurge) {
+      const Status own = co_await CheckWriter(*table, limits_.writer, request.writer);
+      VLOG_CO_RETURN_IF_ERROR(own);
+      co_return co_await Purge(&env_, *table, StepEnd());
+    }
     if (request.what == What::kDescribeTable)
-      co_return co_await DescribeOrigin(*table, request.force);
+      co_return co_await DescribeOrigin(*table, request.force, limits_.writer);
     Status present = co_await (*table)->CheckMarker();
     VLOG_CO_RETURN_IF_ERROR(present);
     co_return KeepReply();
@@ -333,7 +358,8 @@ class StoreArchiver final : public keep::Archiver {
       reply.ranges.push_back({name});
       if (only_names) continue;
       auto table = std::make_shared<Table>(env_, compute_, *store, store_name, name);
-      StatusOr<KeepReply> described = co_await DescribeOrigin(table, /*only_access=*/false);
+      StatusOr<KeepReply> described =
+          co_await DescribeOrigin(table, /*only_access=*/false, limits_.writer);
       if (*closed_) co_return absl::UnavailableError("the process is stopping");
       reply.ranges.back() = described->ranges.front();
     }

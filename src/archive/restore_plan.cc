@@ -6,6 +6,7 @@
 #include "archive/restore.h"
 #include "archive/table_writer.h"
 #include "smr/record.h"
+#include "virtuallog/restored_quorum.h"
 
 namespace vlog::archive {
 
@@ -226,6 +227,7 @@ void Restoration::DescribeLog() {
                       settings.strict_zones()};
   virtuallog::Origin& origin = restored_.origin;
   if (settings.has_sealed()) origin.sealed = settings.sealed();
+  origin.write_quorum = virtuallog::QuorumToRestore(settings.promised_quorum(), restored_.policy);
   origin.base = Lsn(commit_.end());
   origin.born = SegmentIndex(settings.born());
   virtuallog::Keeping& keeping = origin.keeping;

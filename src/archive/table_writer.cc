@@ -210,6 +210,7 @@ Task<Status> TableWriter::AddRecords(virtuallog::Marks times) {
 void TableWriter::AddSettings() {
   pb::Settings settings = SettingsOf(*chain_, chain_->archive()->options);
   settings.set_copies(log_.IntendedPolicy().copies);
+  settings.set_promised_quorum(static_cast<uint32_t>(log_.IntendedQuorum()));
   *settings.mutable_origin() = table_->state().settings().origin();
   settings.mutable_origin()->set_writer(limits_.writer);
   if (chain_->ended() && chain_->last().base == Lsn(commit_.end())) {

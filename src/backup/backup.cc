@@ -21,6 +21,8 @@ constexpr char kBackupJournal[] = "journal";
 constexpr char kBackupChains[] = "chains";
 constexpr char kBackupLock[] = "LOCK";
 
+bool IsCursor(const std::string& log) { return virtuallog::ParseConsumerLog(log).has_value(); }
+
 SegmentFormat LocalFormat() {
   SegmentFormat format;
   format.sealed.kind = loglets::kLocalKind;
@@ -85,14 +87,25 @@ Task<Status> StoreChain(env::Env* target, std::string name, std::string chain) {
 Task<Status> CopyAll(env::Env* target, storage::Journal* journal, const BackupSource* source,
                      LogProgress tell, Manifest* manifest, Status* left_out) {
   CursorBirths births;
-  for (const std::string& name : source->logs) {
+  std::vector<std::string> logs = source->logs;
+  const auto cursors = static_cast<size_t>(std::ranges::count_if(logs, IsCursor));
+  for (size_t next = 0;; ++next) {
+    if (next == cursors && cursors > 0 && source->list) {
+      // Handlers may have created logs while their cursors were copied.
+      StatusOr<std::vector<std::string>> now = co_await source->list();
+      VLOG_CO_RETURN_IF_ERROR(now);
+      logs.resize(cursors);
+      std::ranges::remove_copy_if(*now, std::back_inserter(logs), IsCursor);
+    }
+    if (next == logs.size()) break;
+    const std::string name = logs[next];
     StatusOr<CopiedLog> copied = co_await CopyOne(target, journal, source, name, &births);
     if (absl::IsNotFound(copied.status())) continue;
     if (!copied.ok()) {
       const Status why = Annotate(copied.status(), "log " + name);
-      bool goes_on = source->is_available && journal->status().ok() &&
+      bool goes_on = source->list && journal->status().ok() &&
                      (env::IsTransient(why) || absl::IsDataLoss(why));
-      if (goes_on) goes_on = co_await source->is_available();
+      if (goes_on) goes_on = (co_await source->list()).ok();
       if (!goes_on) co_return why;
       *left_out =
           left_out->ok() ? why : Status(left_out->code(), Message(*left_out) + "; " + Message(why));
@@ -110,11 +123,6 @@ Task<Status> CopyAll(env::Env* target, storage::Journal* journal, const BackupSo
   co_return manifest->logs.empty() ? *left_out : absl::OkStatus();
 }
 
-Task<bool> ListsLogs(Task<StatusOr<std::vector<std::string>>> list) {
-  StatusOr<std::vector<std::string>> logs = co_await std::move(list);
-  co_return logs.ok();
-}
-
 Task<StatusOr<std::unique_ptr<LogSource>>> ReadOpened(Task<StatusOr<virtuallog::SharedLog*>> open) {
   StatusOr<virtuallog::SharedLog*> log = co_await std::move(open);
   VLOG_CO_RETURN_IF_ERROR(log);
@@ -127,6 +135,7 @@ Task<Status> WriteChosen(env::Env* target, BackupSource source, std::string only
     StatusOr<std::unique_ptr<LogSource>> log = co_await source.open(only);
     VLOG_CO_RETURN_IF_ERROR(log);
     source.logs.assign(1, only);
+    source.list = nullptr;
   }
   co_return co_await WriteBackup(target, std::move(source), std::move(tell));
 }
@@ -146,6 +155,7 @@ Task<Status> WriteBackup(env::Env* target, BackupSource source, LogProgress tell
   manifest.cluster = source.cluster;
   manifest.taken = target->WallNow();
   manifest.access = source.access;
+  manifest.cursors_may_lead = source.cursors_may_lead;
   PutCursorsFirst(&source.logs);
   Status left_out;
   Status copied =
@@ -176,7 +186,7 @@ Task<Status> BackUpCluster(env::Env* target, client::Cluster* cluster, std::stri
     source.cluster = cluster->members().cluster;
     source.access = directory->access;
   }
-  source.is_available = [cluster] { return ListsLogs(cluster->metastore().List()); };
+  source.list = [cluster] { return cluster->metastore().List(); };
   source.open = [cluster](std::string name) {
     return ReadOpened(cluster->OpenLog(std::move(name)));
   };
@@ -189,7 +199,7 @@ Task<Status> BackUpDirectory(env::Env* target, embedded::Directory* directory, s
   VLOG_CO_RETURN_IF_ERROR(logs);
   BackupSource source;
   source.logs = *std::move(logs);
-  source.is_available = [directory] { return ListsLogs(directory->Logs()); };
+  source.list = [directory] { return directory->Logs(); };
   source.open = [directory](std::string name) {
     return ReadOpened(directory->OpenLog(std::move(name), /*create=*/false));
   };
@@ -210,9 +220,7 @@ Task<Status> CheckMayBackUp(client::Cluster* cluster) {
 }
 
 void PutCursorsFirst(std::vector<std::string>* logs) {
-  std::stable_partition(logs->begin(), logs->end(), [](const std::string& log) {
-    return virtuallog::ParseConsumerLog(log).has_value();
-  });
+  std::stable_partition(logs->begin(), logs->end(), IsCursor);
 }
 
 std::string DescribeRanges(const SavedLog& log) {

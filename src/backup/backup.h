@@ -23,8 +23,9 @@ struct BackupSource {
   std::vector<std::string> logs;
   // kNotFound from this or from the log: it was deleted meanwhile, and is left out.
   std::function<Task<StatusOr<std::unique_ptr<LogSource>>>(std::string name)> open;
-  // Whether the other logs are worth trying after one has failed. Null: they are not.
-  std::function<Task<bool>()> is_available;
+  // The logs as they are now. If it is null or fails, the failure of one log ends the backup.
+  std::function<Task<StatusOr<std::vector<std::string>>>()> list;
+  bool cursors_may_lead = false;  // see Manifest
 };
 
 // All functions write to the root of `target`, which runs on the caller's executor.

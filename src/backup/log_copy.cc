@@ -100,6 +100,13 @@ class SegmentWriter final : public keep::LogSink {
     co_return absl::OkStatus();
   }
 
+  Task<Status> StopCursor() {
+    if (!format_.stops_cursor || !cursor_) co_return absl::OkStatus();
+    unstopped_ = summary_;
+    std::vector<RecordRun> stop(1, virtuallog::StopRecordOf(*cursor_, position()));
+    co_return co_await Write(std::move(stop));
+  }
+
   Task<Status> Seal() {
     if (!std::exchange(open_, false)) co_return absl::OkStatus();
     for (storage::Entry& entry : format_.seal_entries(Offset(position() - segments_.back().base))) {
@@ -112,6 +119,7 @@ class SegmentWriter final : public keep::LogSink {
   StatusOr<CopiedLog> Finish(const LogSource::Extent& extent, const loglets::Policy& policy) {
     summary_.policy = extent.policy;
     summary_.retention = extent.retention;
+    summary_.write_quorum = extent.write_quorum;
     summary_.confirmed = std::clamp(extent.confirmed, summary_.records.begin, position());
     WallTime now = env_->WallNow();
     // A chain begins at LSN 0, so its first segment stands for what is trimmed, and is dropped at
@@ -142,7 +150,13 @@ class SegmentWriter final : public keep::LogSink {
     chain = chain->Extend(chain->last().index, position(), std::move(last), now);
     VLOG_RETURN_IF_ERROR(chain);
     ProposalId truncation(env_->RandomId());
-    return CopiedLog{summary_, chain->Truncate(summary_.records.begin, truncation).Encode()};
+    CopiedLog copied{summary_, chain->Truncate(summary_.records.begin, truncation).Encode()};
+    if (unstopped_) {
+      copied.summary.records = unstopped_->records;
+      copied.summary.checksum = unstopped_->checksum;
+    }
+    if (cursor_ && virtuallog::AwaitsSeek(*cursor_)) copied.stopped_cursor = cursor_->cursor;
+    return copied;
   }
 
  private:
@@ -154,7 +168,8 @@ class SegmentWriter final : public keep::LogSink {
 
   void NoteCursor(std::string_view record) {
     const StatusOr<virtuallog::ConsumerState> state = virtuallog::DecodeState(record);
-    if (!state.ok() || state->source_born.value() >= virtuallog::kOrphanedBirth) return;
+    if (state.ok()) cursor_ = *state;
+    if (!state.ok() || virtuallog::AwaitsSeek(*state)) return;
     SegmentIndex& highest = births_->highest[consumer_->source];
     highest = std::max(highest, state->source_born);
   }
@@ -209,6 +224,8 @@ class SegmentWriter final : public keep::LogSink {
   CursorBirths* const births_;
   const std::optional<virtuallog::ConsumerName> consumer_;
   SavedLog summary_;
+  std::optional<virtuallog::ConsumerState> cursor_;  // the newest
+  std::optional<SavedLog> unstopped_;                // before StopCursor()
   std::vector<Written> segments_;
   int restarts_ = 0;
   // Of the last segment.
@@ -271,7 +288,9 @@ Task<StatusOr<CopiedLog>> CopyLog(env::Env* env, storage::Journal* journal, Segm
       co_await keep::CopyRecords(&env->scheduler(), source, &writer);
   if (!extent.ok()) writer.Restart(Lsn());
   VLOG_CO_RETURN_IF_ERROR(extent);
-  Status sealed = co_await writer.Seal();
+  Status sealed;
+  if (!extent->ended) sealed = co_await writer.StopCursor();
+  if (sealed.ok()) sealed = co_await writer.Seal();
   VLOG_CO_RETURN_IF_ERROR(sealed);
   co_return writer.Finish(*extent, policy);
 }

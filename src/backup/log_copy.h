@@ -28,11 +28,14 @@ struct SegmentFormat {
   std::function<storage::Entry(const loglets::StoredBatch&)> batch_entry;
   // The entries that seal it at `end`. What it lacks below that reads as lost.
   std::function<std::vector<storage::Entry>(Offset end)> seal_entries;
+  // The log of a cursor gets virtuallog::StopRecordOf() after the records that its summary covers.
+  bool stops_cursor = false;
 };
 
 struct CopiedLog {
   SavedLog summary;
-  std::string chain;  // encoded; the caller stores it
+  std::string chain;                       // encoded; the caller stores it
+  std::optional<Lsn> stopped_cursor = {};  // of a consumer that waits for a seek
 };
 
 // In a backup that lacks some logs; it says why.

@@ -1,6 +1,5 @@
 #include "backup/manifest.h"
 
-#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -14,13 +13,11 @@ namespace {
 
 constexpr char kManifestFile[] = "MANIFEST";
 constexpr uint32_t kWithoutRetention = 1;
-constexpr uint32_t kManifestFormat = 2;
+constexpr uint32_t kManifestFormat = 3;
 
 std::string EncodeManifest(const Manifest& manifest) {
   std::string out;
-  bool retains =
-      std::ranges::any_of(manifest.logs, &virtuallog::Retention::any, &SavedLog::retention);
-  PutFixed(&out, retains ? kManifestFormat : kWithoutRetention);
+  PutFixed(&out, kManifestFormat);
   PutFixed(&out, manifest.cluster.value());
   PutFixed(&out, static_cast<uint64_t>(manifest.taken.unix_millis));
   metastore::PutAccessTable(&out, manifest.access);
@@ -35,15 +32,17 @@ std::string EncodeManifest(const Manifest& manifest) {
     PutFixed(&out, log.records.begin.value());
     PutFixed(&out, log.records.end.value());
     PutFixed(&out, log.checksum);
-    if (retains) PutField(&out, log.retention);
+    PutField(&out, log.retention);
+    PutFixed(&out, static_cast<uint32_t>(log.write_quorum));
   }
+  PutFixed(&out, static_cast<uint8_t>(manifest.cursors_may_lead));
   return out;
 }
 
 StatusOr<Manifest> DecodeManifest(std::string_view data) {
   Decoder in(data);
   auto format = in.Fixed<uint32_t>();
-  if (in.ok() && format != kManifestFormat && format != kWithoutRetention) {
+  if (in.ok() && (format > kManifestFormat || format < kWithoutRetention)) {
     return absl::InvalidArgumentError(absl::StrCat("the backup has format ", format,
                                                    "; restore it with the version that made it"));
   }
@@ -62,7 +61,9 @@ StatusOr<Manifest> DecodeManifest(std::string_view data) {
     log.records.end = log.confirmed = Lsn(in.Fixed<uint64_t>());
     log.checksum = in.Fixed<uint32_t>();
     if (format != kWithoutRetention) GetField(in, log.retention);
+    if (format == kManifestFormat) log.write_quorum = in.Fixed<uint32_t>();
   }
+  manifest.cursors_may_lead = format == kManifestFormat && in.Fixed<uint8_t>() != 0;
   if (!in.done()) return absl::DataLossError("the backup's manifest is malformed");
   return manifest;
 }

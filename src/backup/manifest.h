@@ -31,6 +31,7 @@ struct SavedLog {
   // Why records above `records.end` may be missing; "" if nothing suggests it.
   std::string cut_short = {};
   virtuallog::Retention retention = {};  // in its cluster
+  size_t write_quorum = 0;               // the same; 0: not recorded
 };
 
 struct Manifest {
@@ -38,6 +39,8 @@ struct Manifest {
   WallTime taken;
   metastore::AccessTable access;
   std::vector<SavedLog> logs;
+  // Records may be missing that a handler had written before its consumer's cursor was copied.
+  bool cursors_may_lead = false;
 };
 
 Task<Status> WriteManifest(env::Env& env, Manifest manifest);

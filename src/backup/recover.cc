@@ -16,6 +16,7 @@
 #include "server/kinds.h"
 #include "server/node.h"
 #include "server/origin_core.h"
+#include "virtuallog/restored_quorum.h"
 #include "virtuallog/swap_guard.h"
 
 namespace vlog::backup {
@@ -112,6 +113,7 @@ class Survivors {
     BackupSource source;
     source.cluster = cluster_;
     source.access = directory->access;
+    source.cursors_may_lead = true;
     for (const std::string& name : names) {
       if (Newest(name).decided == metastore::kPurgedValue && !newest_held_.contains(name)) continue;
       StatusOr<virtuallog::Chain> chain = ChainOf(name);
@@ -238,12 +240,17 @@ class Survivors {
     VLOG_CO_RETURN_IF_ERROR(chain);
     std::vector<std::vector<SalvagedPart>> parts;
     size_t replicas = 0;
+    size_t write_quorum = 0;
     for (const virtuallog::Segment& segment : chain->segments()) {
-      if (!segment.is_marker())
-        replicas = WitnessesOf(NeedsOfProposal(types_, segment.made)).replicas.size();
+      if (!segment.is_marker()) {
+        const loglets::Needs needs = NeedsOfProposal(types_, segment.made);
+        replicas = WitnessesOf(needs).replicas.size();
+        write_quorum = std::max(virtuallog::AwaitedQuorum(segment.made, needs), needs.promised());
+      }
       parts.push_back(PartsOf(log, segment));
     }
-    std::unique_ptr<LogSource> disks = ReadSalvagedLog(*chain, std::move(parts), replicas);
+    std::unique_ptr<LogSource> disks =
+        ReadSalvagedLog(*chain, std::move(parts), replicas, write_quorum);
     if (chain->archive() == nullptr) co_return std::move(disks);
     Status read = co_await OpenTable(*chain);
     if (!read.ok()) {

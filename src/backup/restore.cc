@@ -12,6 +12,8 @@
 #include "server/node.h"
 #include "storage/state_file.h"
 #include "virtuallog/consumer_log.h"
+#include "virtuallog/restore_steps.h"
+#include "virtuallog/restored_quorum.h"
 
 namespace vlog::backup {
 namespace {
@@ -73,6 +75,8 @@ class Restorer {
                                          target_->disk().RootName() + " before you try again");
   }
 
+  const virtuallog::RestoreSteps& steps() const { return steps_; }
+
  private:
   Task<Status> WriteAll(ClusterId cluster) {
     acceptor_ = journal_->CreateStream(metastore::kAcceptorStreamKind,
@@ -83,7 +87,8 @@ class Restorer {
     VLOG_CO_RETURN_IF_ERROR(written);
     metastore::Directory directory;
     directory.default_acceptors = {self_};
-    directory.access = manifest_.access;
+    // A backup of a directory had no permissions, whatever list its manifest has.
+    if (manifest_.cluster != ClusterId()) directory.access = manifest_.access;
     for (const SavedLog& saved : manifest_.logs) {
       written = co_await WriteLog(saved);
       if (!written.ok()) co_return Annotate(written, "log " + saved.name);
@@ -102,6 +107,10 @@ class Restorer {
     VLOG_CO_RETURN_IF_ERROR(log);
     std::unique_ptr<LogSource> source = ReadLiveLog(*log, saved.records.end);
     SegmentFormat format = NodeFormat(self_, saved.policy.kind);
+    format.stops_cursor = manifest_.cursors_may_lead;
+    const loglets::Needs alone{.some_of = {{self_.node, Incarnation(), self_.disk}}, .least = 1};
+    virtuallog::AwaitQuorum(virtuallog::QuorumToRestore(saved.write_quorum, saved.policy),
+                            saved.policy, alone, &format.active);
     StatusOr<CopiedLog> copied = co_await CopyLog(target_, journal_, std::move(format), saved.name,
                                                   source.get(), saved.policy, &births_);
     VLOG_CO_RETURN_IF_ERROR(copied);
@@ -118,6 +127,8 @@ class Restorer {
     StatusOr<virtuallog::Chain> chain = virtuallog::Chain::Decode(copied->chain);
     if (chain.ok()) chain = chain->WithKeeping(std::move(keeping));
     VLOG_CO_RETURN_IF_ERROR(chain);
+    if (virtuallog::AwaitedQuorum(chain->last().made, alone) > 0) steps_.waiting.insert(saved.name);
+    if (copied->stopped_cursor) steps_.cursors[saved.name] = *copied->stopped_cursor;
     co_return co_await Decide(saved.name, chain->Encode());
   }
 
@@ -143,6 +154,7 @@ class Restorer {
   const uint64_t segment_bytes_;
   const LogProgress tell_;
   CursorBirths births_;
+  virtuallog::RestoreSteps steps_;
   Replica self_;
   storage::Journal* journal_ = nullptr;
   storage::StreamId acceptor_;
@@ -157,11 +169,12 @@ storage::StateFactory NodeStreamStates() {
 
 Task<StatusOr<server::NodeIdentity>> Restore(env::Env* target, std::shared_ptr<env::Env> backup,
                                              server::FormatRequest request, uint64_t segment_bytes,
-                                             LogProgress tell) {
+                                             LogProgress tell, std::vector<std::string>* steps) {
   StatusOr<Manifest> manifest = co_await ReadManifest(*backup);
   VLOG_CO_RETURN_IF_ERROR(manifest);
   auto lacks = co_await storage::StateFile::Open(*backup, kIncompleteFile, env::OpenMode::kRead);
   if (lacks.ok()) backup->Warn("this backup is INCOMPLETE, because it lacks " + (*lacks)->value());
+  manifest->cursors_may_lead = manifest->cursors_may_lead || lacks.ok();
   std::stable_partition(manifest->logs.begin(), manifest->logs.end(), [](const SavedLog& log) {
     return virtuallog::ParseConsumerLog(log.name).has_value();
   });
@@ -176,6 +189,7 @@ Task<StatusOr<server::NodeIdentity>> Restore(env::Env* target, std::shared_ptr<e
   StatusOr<server::NodeIdentity> identity =
       co_await server::FormatDataDirectory(*target, std::move(request));
   (void)co_await (*directory)->Close();
+  if (steps != nullptr) *steps = restorer.steps().Sentences();
   co_return identity;
 }
 

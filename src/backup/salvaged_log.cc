@@ -66,9 +66,10 @@ Task<Status> ResolvePointers(const std::vector<SalvagedPart>* stripes,
 class SalvagedLog final : public LogSource {
  public:
   SalvagedLog(const virtuallog::Chain& chain, std::vector<std::vector<SalvagedPart>> parts,
-              size_t replicas)
+              size_t replicas, size_t write_quorum)
       : born_(chain.born()), first_(chain.first_lsn()) {
     extent_.policy = chain.policy();
+    extent_.write_quorum = write_quorum;
     if (extent_.policy.copies == 0 && replicas > loglets::kUsualCopies)
       extent_.policy.copies = static_cast<uint32_t>(replicas);
     if (chain.ended()) extent_.ended = chain.last().made.reason;
@@ -242,8 +243,8 @@ std::vector<SalvagedPart> Salvage(storage::JournalView* journal, const LogletId&
 
 std::unique_ptr<LogSource> ReadSalvagedLog(const virtuallog::Chain& chain,
                                            std::vector<std::vector<SalvagedPart>> parts,
-                                           size_t replicas) {
-  return std::make_unique<SalvagedLog>(chain, std::move(parts), replicas);
+                                           size_t replicas, size_t write_quorum) {
+  return std::make_unique<SalvagedLog>(chain, std::move(parts), replicas, write_quorum);
 }
 
 }  // namespace vlog::backup

@@ -32,7 +32,7 @@ std::vector<SalvagedPart> Salvage(storage::JournalView* journal, const LogletId&
 // The last segment also keeps the undecided suffix of the replica that would win an election.
 std::unique_ptr<LogSource> ReadSalvagedLog(const virtuallog::Chain& chain,
                                            std::vector<std::vector<SalvagedPart>> parts,
-                                           size_t replicas = 0);
+                                           size_t replicas, size_t write_quorum);
 
 }  // namespace vlog::backup
 

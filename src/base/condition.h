@@ -32,6 +32,9 @@ struct Condition {
   // Of a setting: any later setting makes the condition false.
   bool strict = false;
   SharedGate gate = {};  // stays in the caller's process
+  // Of a change to the whole cluster: metastore::AuditVersionOf(). New logs do not change it, so it
+  // counts instead of `version`.
+  std::optional<uint64_t> audit = {};
 };
 
 // The condition is false, so this copy has changed nothing.

@@ -45,6 +45,7 @@ enum ErrorCause : uint32_t {
   kCauseResultDropped = 512,
   kCauseImpossibleSwap = 1024,  // kUnavailable, but the request itself has to change
   kCauseSuperseded = 2048,      // see blocking::BlockingLog::Swap()
+  kCauseAwaitsQuorum = 4096,    // kResourceExhausted; see virtuallog/restored_quorum.h
 };
 Status WithCauses(Status status, uint32_t causes);
 uint32_t CausesOf(const Status& status);

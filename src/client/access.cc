@@ -47,12 +47,17 @@ Task<StatusOr<AccessView>> LookAtAccess(Cluster& cluster) {
   StatusOr<std::vector<std::string>> logs = co_await cluster.Logs();
   VLOG_CO_RETURN_IF_ERROR(logs);
   view.logs = *std::move(logs);
-  async::TaskGroup asking(cluster.env().scheduler());
-  for (const auto& [node, member] : cluster.members().nodes) {
-    asking.Spawn(AskClients(cluster, node, &view.clients));
+  co_return std::move(view);
+}
+
+Task<std::set<std::string>> AskNodesForClients(Cluster* cluster) {
+  std::set<std::string> clients;
+  async::TaskGroup asking(cluster->env().scheduler());
+  for (const auto& [node, member] : cluster->members().nodes) {
+    asking.Spawn(AskClients(*cluster, node, &clients));
   }
   co_await asking.Join();
-  co_return std::move(view);
+  co_return clients;
 }
 
 }  // namespace vlog::client

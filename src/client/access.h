@@ -13,7 +13,6 @@ namespace vlog::client {
 struct AccessView {
   metastore::AccessTable table;
   std::vector<std::string> logs;
-  std::set<std::string> clients;  // "client/billing": of the certificates that are connected
 };
 
 // OK if this program has the permission; `log` may be rpc::kAllLogs or rpc::kCluster. `table` is
@@ -24,6 +23,10 @@ Status CheckOwnRight(Cluster& cluster, const metastore::AccessTable& table, rpc:
 
 // All of it, for operators; others see what concerns them.
 Task<StatusOr<AccessView>> LookAtAccess(Cluster& cluster);
+
+// The clients that are connected, for operators. When it returns, each node that has answered
+// enforces the changes of permissions that had succeeded before.
+Task<std::set<std::string>> AskNodesForClients(Cluster* cluster);
 
 }  // namespace vlog::client
 

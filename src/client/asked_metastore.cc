@@ -17,7 +17,6 @@ using server::ActRequest;
 constexpr Duration kNodeAnswers = std::chrono::seconds(2);
 // Longer waits are made of several.
 constexpr Duration kLongestWait = std::chrono::seconds(50);
-constexpr int kConditionalAttempts = 3;
 
 ActCall MetastoreCallOf(rpc::Method method, std::string log, ActRequest::What what) {
   ActCall call;
@@ -112,50 +111,53 @@ Task<StatusOr<Version>> AskedMetastore::ChangeVoters(std::string log,
   co_return reply->version;
 }
 
+// Sends a change to the whole cluster under the present versions, until they hold.
+Task<Status> AskedMetastore::RunAudited(ActCall* call) {
+  Condition& condition = call->request.condition;
+  Status changed = Outdated("the log catalog");
+  for (int races = 0; races < metastore::kMostAuditRaces && HasCause(changed, kCauseOutdated);
+       ++races) {
+    const StatusOr<metastore::Anchor> catalog = co_await ReadAcceptors(metastore::kDirectoryLog);
+    VLOG_CO_RETURN_IF_ERROR(catalog);
+    const StatusOr<metastore::Directory> now = co_await ReadDirectory();
+    VLOG_CO_RETURN_IF_ERROR(now);
+    condition.version = catalog->version.value();
+    condition.audit = AuditVersionOf(now->access);
+    changed = (co_await caller_.Run(*call)).status();
+  }
+  co_return changed;
+}
+
 Task<Status> AskedMetastore::ChangeMembers(metastore::MemberChange change) {
   ActCall call = MetastoreCallOf(server::kMembersActMethod, std::string(), ActRequest::What::kDo);
   if (change.act) call.request.reason = std::move(change.act->why);
   call.request.members = change;
-  // Each new log changes the catalog's version. If that keeps happening, the last request has no
-  // condition, and is sent only once.
-  Status changed = Outdated("the log catalog");
-  for (int attempt = 0; HasCause(changed, kCauseOutdated); ++attempt) {
-    call.request.condition = Condition{.gate = change.condition.gate};
-    if (attempt < kConditionalAttempts) {
-      const StatusOr<metastore::Anchor> catalog = co_await ReadAcceptors(metastore::kDirectoryLog);
-      VLOG_CO_RETURN_IF_ERROR(catalog);
-      call.request.condition.version = catalog->version.value();
-    }
-    changed = (co_await caller_.Run(call)).status();
-  }
+  call.request.condition.gate = change.condition.gate;
+  const Status changed = co_await RunAudited(&call);
   if (!absl::IsUnknown(changed) || HasCause(changed, kCauseUnrepeatable)) co_return changed;
   // The lost copy can no longer apply if the version has changed.
-  const StatusOr<metastore::Anchor> catalog = co_await ReadAcceptors(metastore::kDirectoryLog);
-  if (!catalog.ok() || catalog->version.value() == call.request.condition.version)
-    co_return changed;
   const StatusOr<metastore::Directory> now = co_await ReadDirectory();
-  if (!now.ok()) co_return changed;
+  if (!now.ok() || AuditVersionOf(now->access) == call.request.condition.audit) co_return changed;
   change.expected.clear();
   const StatusOr<metastore::Directory> wanted = metastore::Change(*now, change);
   co_return wanted.ok() && *wanted == *now ? absl::OkStatus() : changed;
 }
 
 // Who did it the node writes, from the certificate.
-Task<Status> AskedMetastore::ChangeAccess(metastore::AccessChange change, metastore::Act act) {
-  // The change is sent only once, so a read first finds a node and a connection that work.
-  const StatusOr<metastore::Anchor> catalog = co_await ReadAcceptors(metastore::kDirectoryLog);
-  if (env::IsTransient(catalog.status()))
-    co_return absl::UnavailableError(Message(catalog.status()));
+Task<Status> AskedMetastore::ChangeAccessIf(metastore::AccessChange change, metastore::Act act,
+                                            std::optional<uint64_t> audit) {
   ActCall call = MetastoreCallOf(server::kAccessMethod, std::string(), ActRequest::What::kDo);
   call.request.access = std::move(change);
   call.request.reason = std::move(act.why);
+  call.request.condition.audit = audit;
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   co_return reply.status();
 }
 
 Task<Status> AskedMetastore::ChangeEngine(metastore::EngineStep step, EngineId engine) {
-  StatusOr<ActReply> reply = co_await caller_.Run(EngineCallOf(step, engine));
-  co_return reply.status();
+  ActCall call = EngineCallOf(step, engine);
+  if (step != metastore::EngineStep::kCheck) co_return co_await RunAudited(&call);
+  co_return (co_await caller_.Run(std::move(call))).status();
 }
 
 Task<Status> AskedMetastore::CheckEngineOn(NodeId node, EngineId engine) {

@@ -34,7 +34,8 @@ class AskedMetastore final : public metastore::ClusterMetastore {
   Task<StatusOr<Version>> ChangeVoters(std::string log, std::vector<Replica> acceptors,
                                        Version expected, SharedGate gate);
   Task<Status> ChangeMembers(metastore::MemberChange change) override;
-  Task<Status> ChangeAccess(metastore::AccessChange change, metastore::Act act) override;
+  Task<Status> ChangeAccessIf(metastore::AccessChange change, metastore::Act act,
+                              std::optional<uint64_t> audit) override;
   Task<Status> ChangeEngine(metastore::EngineStep step, EngineId engine) override;
   Task<StatusOr<metastore::Directory>> ReadDirectory() override;
   Task<StatusOr<std::vector<NodeId>>> NodesInService() override;
@@ -45,6 +46,7 @@ class AskedMetastore final : public metastore::ClusterMetastore {
   Task<Status> CheckEngineOn(NodeId node, EngineId engine);
 
  private:
+  Task<Status> RunAudited(ActCall* call);
   StatusOr<metastore::Versioned> ValueOf(StatusOr<server::ActReply> reply);
 
   env::Env& env_;

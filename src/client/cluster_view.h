@@ -54,6 +54,9 @@ struct LogView {
   bool deleted = false;               // only its register is left, for the next log of its name
   std::optional<virtuallog::Keeping> keeping = {};
   virtuallog::ChainRoom room = {};
+  size_t awaited_quorum = 0;  // see virtuallog/restored_quorum.h
+  // An in-sync set grows after so many times monitor.replace_after; see PatienceToGrow().
+  int64_t growth_backoff = 1;
 
   // Where appends go; null for a log that has ended.
   const SegmentView* open_segment() const {

@@ -5,6 +5,7 @@
 
 #include "base/user_text.h"
 #include "registry/lookup.h"
+#include "virtuallog/restored_quorum.h"
 
 namespace vlog::client {
 namespace {
@@ -154,14 +155,26 @@ std::string FlagsText(const std::vector<SegmentView>& flagged) {
                       " records on fewer replicas than the write quorum");
 }
 
+std::string AwaitedQuorumText(const LogView& log) {
+  if (log.awaited_quorum == 0) return "";
+  return absl::StrCat("it was restored, and takes no appends until it has a write quorum of ",
+                      log.awaited_quorum, ": ", virtuallog::AwaitedQuorumAdvice(log.name));
+}
+
 // The problems of the active segment that its replicas' liveness and lag do not show.
 std::string PolicyText(const ClusterView& view, const LogView& log) {
-  std::string text;
+  std::string text = AwaitedQuorumText(log);
   for (const virtuallog::Problem& problem : VerdictOf(view, log, *log.open_segment()).problems) {
     bool shown = problem.fault == Fault::kTooFew || problem.fault == Fault::kLowQuorum ||
                  problem.fault == Fault::kIncomplete || problem.fault == Fault::kZone;
     if (shown && view.metastore.ok())
       absl::StrAppend(&text, text.empty() ? "" : "; ", problem.text);
+    if (view.metastore.ok() && problem.fault == Fault::kTooFew && log.growth_backoff > 1 &&
+        log.open_segment()->needs.min_in_sync > 0) {
+      absl::StrAppend(&text,
+                      "; after its recent failovers, it grows once the nodes have been up for ",
+                      log.growth_backoff, " times monitor.replace_after");
+    }
   }
   return text;
 }
@@ -240,6 +253,8 @@ std::vector<LogProblem> ProblemsOf(const ClusterView& view, const LogView& log) 
                                     " replicas; 'vlog undrain' the nodes that are not in service");
     problems.push_back({{Fault::kTooFew, text}, {log.segments.back().index}});
   }
+  if (log.awaited_quorum > 0)
+    problems.push_back({{Fault::kLowQuorum, AwaitedQuorumText(log)}, {log.segments.back().index}});
   // A built-in type fails over at once. For another one, the nodes may have restarted without it.
   if (const SegmentView* open = log.open_segment();
       open != nullptr && !registry::IsBuiltIn(open->kind) &&

@@ -8,6 +8,8 @@
 #include "client/cluster.h"
 #include "client/cluster_view.h"
 #include "consensus/quorum.h"
+#include "virtuallog/monitor_core.h"
+#include "virtuallog/restored_quorum.h"
 
 namespace vlog::client {
 namespace {
@@ -98,6 +100,8 @@ Task<StatusOr<LogView>> LookAtLog(Cluster& cluster, std::string name, bool on_no
     // Of one that was deleted only the votes are left, as of one that was never finished.
     log = ViewOf(cluster, std::move(log.name), *chain);
     log.room = {value->value.size(), cluster.metastore().max_value_bytes()};
+    log.growth_backoff =
+        virtuallog::PatienceToGrow(*chain, Duration(1), cluster.env().WallNow()).count();
   }
   if (!on_nodes) co_return std::move(log);
   StatusOr<metastore::Anchor> acceptors = co_await cluster.metastore().ReadAcceptors(name);
@@ -228,6 +232,8 @@ LogView ViewOf(const Cluster& cluster, std::string name, const virtuallog::Chain
     view.least_copies = segment.least_copies;
     log.segments.push_back(std::move(view));
   }
+  if (const SegmentView* open = log.open_segment())
+    log.awaited_quorum = virtuallog::AwaitedQuorum(chain.last().made, open->needs);
   const std::optional<virtuallog::Intent>& intent = chain.intent();
   if (intent && intent->replaces == chain.last().index) {
     log.planned = NeedsOf(cluster.factory(), intent->successor);

@@ -56,8 +56,8 @@ void ConfigLoader::FillIn() {
     config.network.advertise = config.network.listen;
     loaded_.origins["network.advertise"] = "derived from network.listen";
   }
-  if (config.tls.mode.empty()) {
-    config.tls.mode = config.tls.dir.empty() ? "off" : "required";
+  if (config.tls.mode.empty() && !config.tls.dir.empty()) {
+    config.tls.mode = "required";
     loaded_.origins["tls.mode"] = "derived from tls.dir";
   }
   for (size_t i = 0; i < config.peers.size(); ++i) {
@@ -144,21 +144,31 @@ void ConfigLoader::CheckAddresses() {
   }
 }
 
+std::optional<Exposure> FindExposure(const NodeConfig& config) {
+  if (!config.tls.mode.empty() || !config.tls.dir.empty()) return std::nullopt;
+  for (const auto& [key, text] : {std::pair("network.listen", config.network.listen),
+                                  std::pair("network.http", config.network.http)}) {
+    const StatusOr<env::Address> address = ParseAddress(text);
+    if (!address.ok() || IsLoopback(*address)) continue;
+    return Exposure{key, "is " + text +
+                             ", which is not a loopback address, so anyone on the network could "
+                             "connect: create certificates with 'vlog cert make' and set tls.dir "
+                             "(a member's option certificates), or set tls.mode = \"off\" if the "
+                             "network is trusted"};
+  }
+  return std::nullopt;
+}
+
 void ConfigLoader::CheckTls() {
   const NodeConfig& config = loaded_.config;
-  if (config.tls.dir.empty() && config.tls.mode != "off") {
+  if (config.tls.dir.empty() && !config.tls.mode.empty() && config.tls.mode != "off") {
     ReportKey(
         "tls.mode",
         "is " + JsonString(config.tls.mode) +
             ", but tls.dir is not set; create certificates with 'vlog cert make' and set tls.dir");
   }
-  StatusOr<env::Address> listen = ParseAddress(config.network.listen);
-  bool told = OriginOf("tls.mode") != "derived from tls.dir";
-  if (told || config.tls.mode != "off" || !listen.ok() || IsLoopback(*listen)) return;
-  loaded_.warnings.push_back("TLS is off, so anyone who can connect to network.listen, " +
-                             config.network.listen +
-                             ", has full access: create certificates with 'vlog cert make' and set "
-                             "tls.dir, or set tls.mode = \"off\" if the network is trusted");
+  if (const std::optional<Exposure> open = FindExposure(config))
+    ReportKey(open->key, open->problem);
 }
 
 void ConfigLoader::CheckPeers() {

@@ -138,7 +138,8 @@ std::vector<Row> TlsRows() {
                            "Whether connections require mutual TLS. \"both\" is for migrating a "
                            "cluster to TLS: it also accepts plaintext connections, so it is no "
                            "more secure than \"off\". If empty, the mode is \"required\" when "
-                           "tls.dir is set and \"off\" otherwise. Reloaded on SIGHUP.",
+                           "tls.dir is set. Without tls.dir, the node listens only on loopback "
+                           "addresses unless the mode is set to \"off\". Reloaded on SIGHUP.",
                            VLOG_CONFIG_FIELD(tls.mode))),
                ConfigType::kChoice),
       Time(Duration(0), hours(8760),

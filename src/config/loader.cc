@@ -33,6 +33,8 @@ void ConfigLoader::SetNodeKey(const ConfigRow<NodeConfig>& row, std::string_view
   Status set = SetConfigField(row.key, text, row.field(loaded_.config));
   if (set.ok()) {
     loaded_.origins[row.key.key] = where.place;
+  } else if (row.key.type == ConfigType::kEngineUrl) {
+    Report(std::move(where), row.key.key + " " + Message(set));  // It may contain a password.
   } else {
     Report(std::move(where), row.key.key + ": \"" + std::string(text) + "\" " + Message(set));
   }

@@ -119,6 +119,13 @@ struct LoadedConfig {
 // kInvalidArgument: every mistake that was found, one a line, each with its place and what to do.
 StatusOr<LoadedConfig> LoadNodeConfig(const ConfigInput& input);
 
+// An address that the node must not listen on, because it has neither tls.dir nor tls.mode.
+struct Exposure {
+  std::string key;
+  std::string problem;  // continues a sentence that begins with the key
+};
+std::optional<Exposure> FindExposure(const NodeConfig& config);
+
 // The configuration in force, as a file that would give just that, with the origin of each value
 // in a comment.
 std::string EffectiveConfigText(const LoadedConfig& loaded);

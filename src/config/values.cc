@@ -78,7 +78,9 @@ bool IsWildcard(const env::Address& address) {
 }
 
 bool IsLoopback(const env::Address& address) {
-  return address.host == "localhost" || address.host == "::1" || address.host.rfind("127.", 0) == 0;
+  const std::string& host = address.host;
+  return host == "localhost" || host == "::1" ||
+         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string::npos);
 }
 
 namespace {

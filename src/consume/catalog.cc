@@ -125,12 +125,14 @@ std::string ConsumersJson(const std::vector<ConsumerInfo>& consumers) {
   return array.Finish();
 }
 
-Status CheckSource(const virtuallog::ConsumerState& state, const SharedLog& source) {
+Status CheckSource(const std::string& consumer, const virtuallog::ConsumerState& state,
+                   const SharedLog& source) {
   if (state.source_born == source.known_chain()->born()) return absl::OkStatus();
-  if (state.source_born.value() >= virtuallog::kOrphanedBirth) {
+  if (virtuallog::AwaitsSeek(state)) {
     return absl::FailedPreconditionError(
-        "the cursor was restored without the log '" + source.name() +
-        "', which may have been created again; seek or delete the consumer");
+        "the cursor was restored, so it may be ahead of what its handler has done; choose the "
+        "first record whose effects are missing, and seek the consumer there, at most: " +
+        virtuallog::SeekCommand({source.name(), consumer}, state.cursor));
   }
   return absl::FailedPreconditionError("the log '" + source.name() +
                                        "' was deleted and created again, so the cursor is no "
@@ -212,7 +214,7 @@ Task<ConsumerInfo> Inspect(ConsumerName name, SharedLog* state_log, StatusOr<Sha
   StatusOr<Lsn> tail;
   if (source.ok()) tail = co_await (*source)->CheckTail();
   if (!source.ok()) tail = source.status();
-  info.problem = tail.ok() ? CheckSource(state, **source) : tail.status();
+  info.problem = tail.ok() ? CheckSource(info.name.name, state, **source) : tail.status();
   if (absl::IsNotFound(info.problem)) {
     info.problem = absl::FailedPreconditionError(Message(info.problem));
   }
@@ -270,12 +272,13 @@ Task<StatusOr<Lsn>> AttemptToSeek(LogStore* store, ConsumerName name, Lsn to, Sh
     StatusOr<HeldLog> output = log;
     if (!state.output.empty()) output = co_await HoldOrCreate(store, state.output, gate);
     VLOG_CO_RETURN_IF_ERROR(output);
+    // A restored cursor that stays where it is must still match its output log.
+    if (!virtuallog::AwaitsSeek(state) || state.cursor != *cursor) state.output_tail.reset();
     state.holder_id = 0;
     state.source_born = (*source)->known_chain()->born();
     state.cursor = state.singly_until = *cursor;
     state.tries = 0;
     state.last_error.clear();
-    state.output_tail.reset();
     StatusOr<bool> written = co_await WriteState(log->get(), *std::move(last), gate);
     VLOG_CO_RETURN_IF_ERROR(written);
     if (*written) co_return *cursor;
@@ -286,15 +289,6 @@ Task<StatusOr<Lsn>> AttemptToSeek(LogStore* store, ConsumerName name, Lsn to, Sh
     VLOG_CO_RETURN_IF_ERROR(fenced);
     co_await fenced->appender->Close();
   }
-}
-
-Task<Status> Orphan(SharedLog* states, LastState last) {
-  const uint64_t born = last.state->source_born.value();
-  if (born >= virtuallog::kOrphanedBirth) co_return absl::OkStatus();
-  last.state->source_born = SegmentIndex(born + virtuallog::kOrphanedBirth);
-  last.state->holder_id = 0;
-  StatusOr<bool> written = co_await WriteState(states, std::move(last));
-  co_return written.status();
 }
 
 Task<Status> TrimOldStates(SharedLog& log) {

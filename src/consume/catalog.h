@@ -30,8 +30,10 @@ std::string ConsumersJson(const std::vector<ConsumerInfo>& consumers);
 Task<StatusOr<virtuallog::SharedLog*>> OpenOrCreate(virtuallog::LogStore& store,
                                                     virtuallog::SharedLog* source,
                                                     ConsumerOptions options);
-// kFailedPrecondition if the state is of an earlier log with the source's name (K4).
-Status CheckSource(const virtuallog::ConsumerState& state, const virtuallog::SharedLog& source);
+// kFailedPrecondition if the state is of an earlier log with the source's name (K4), or was
+// restored.
+Status CheckSource(const std::string& consumer, const virtuallog::ConsumerState& state,
+                   const virtuallog::SharedLog& source);
 
 // kNotFound in `problem`: `state_log` is no consumer's. `source` may be an error.
 Task<ConsumerInfo> Inspect(virtuallog::ConsumerName name, virtuallog::SharedLog* state_log,
@@ -44,9 +46,6 @@ Task<StatusOr<std::vector<ConsumerInfo>>> ListConsumers(virtuallog::LogStore& st
 // Sets the cursor, between the trim point and the tail (kMaxLsn), and fences the holder. The
 // outputs go on at the output log's tail. Returns the cursor.
 Task<StatusOr<Lsn>> Seek(virtuallog::LogStore& store, virtuallog::ConsumerName name, Lsn to);
-// The cursor in `states` applies to no log until the next Seek(). Nothing happens unless `last` is
-// still its newest state.
-Task<Status> Orphan(virtuallog::SharedLog* states, virtuallog::LastState last);
 // Trims all that the log of a consumer or a lease holds now. A holder is not disturbed: its next
 // renewal is awaited. Without one, the state is written again.
 Task<Status> TrimOldStates(virtuallog::SharedLog& log);

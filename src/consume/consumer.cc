@@ -9,6 +9,7 @@
 #include "consume/consumer_parts.h"
 #include "consume/dead_letter.h"
 #include "consume/output.h"
+#include "consume/retryable.h"
 #include "consume/source_watch.h"
 
 namespace vlog::consume {
@@ -58,7 +59,7 @@ class LogConsumer final : public Consumer {
         continue;
       }
       if (step.ok() && step->has_value()) co_return **step;
-      if (!step.ok() && !env::IsRetryable(step.status())) co_return Stop(step.status());
+      if (!step.ok() && !IsRetryable(step.status())) co_return Stop(step.status());
       if (!step.ok() && !absl::IsDeadlineExceeded(step.status())) {
         (void)co_await retry.Pause(deadline);
       }
@@ -179,7 +180,7 @@ class LogConsumer final : public Consumer {
 
   Status Answer(const Status& result) {
     if (result.ok()) return result;
-    return env::IsRetryable(result) ? absl::AbortedError(Message(result)) : Stop(result);
+    return IsRetryable(result) ? absl::AbortedError(Message(result)) : Stop(result);
   }
 
   // None: it has made progress. kDeadlineExceeded: it has waited in vain.

@@ -17,7 +17,7 @@ Status AdoptState(virtuallog::ConsumerState& state, const ConsumerOptions& optio
     state.singly_until = state.cursor + state.batch;
   }
   state.batch = options.batch;
-  return CheckSource(state, source);
+  return CheckSource(options.name, state, source);
 }
 
 size_t CountWithRoom(std::span<const std::string_view> records, size_t room) {

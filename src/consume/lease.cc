@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "consume/retryable.h"
 #include "virtuallog/log_table.h"
 #include "virtuallog/state_upkeep.h"
 
@@ -84,7 +85,7 @@ Task<Status> Lease::Acquire(Instant deadline) {
     result = LeaseClosed();
     if (!closing_) result = co_await TryAcquire(until);
     if (result.ok()) continue;
-    if (!env::IsRetryable(result)) break;
+    if (!IsRetryable(result)) break;
     result = absl::DeadlineExceededError("the lease '" + log_.name() +
                                          "' was not acquired in time: " + Message(result));
     if (scheduler().Now() >= deadline) break;
@@ -120,7 +121,7 @@ Task<Status> Lease::TryAcquire(Instant deadline) {
     const Instant ends = scheduler().Now() + (state_.lease - age.at_least);
     std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(tail_);
     Status more = co_await reader->AwaitMore(std::min(deadline, ends));
-    if (!more.ok() && !env::IsRetryable(more)) co_return more;
+    if (!more.ok() && !IsRetryable(more)) co_return more;
     if (scheduler().Now() >= ends) co_return absl::OkStatus();
     co_return StillHeld(state_.holder, more.ok() ? state_.lease : ends - scheduler().Now(),
                         age.on_nodes);
@@ -161,7 +162,7 @@ Task<Status> Lease::Write() {
   SetOwned(lsn.ok());
   changed_.NotifyAll();
   if (virtuallog::TailOfConflict(lsn.status())) yield_until_ = scheduler().Now() + kYield;
-  if (!lsn.ok()) co_return env::IsRetryable(lsn.status()) ? Lost() : lsn.status();
+  if (!lsn.ok()) co_return IsRetryable(lsn.status()) ? Lost() : lsn.status();
   tail_ = *lsn + 1;
   if (!closing_) log_.state_upkeep().Wrote(*lsn, bytes);
   co_return absl::OkStatus();
@@ -187,7 +188,7 @@ Task<void> Lease::Renew() {
 Task<void> Lease::WatchForRival(Instant until, env::Retry* retry) {
   if (watch_ == nullptr || watch_->position() != tail_) watch_ = log_.NewReader(tail_);
   Status more = co_await watch_->AwaitMore(until);
-  if (more.ok() || !env::IsRetryable(more)) {
+  if (more.ok() || !IsRetryable(more)) {
     if (!writing_ && watch_->position() == tail_) SetOwned(false);
   } else if (!absl::IsDeadlineExceeded(more)) {
     (void)co_await retry->Pause(until);

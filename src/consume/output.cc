@@ -1,6 +1,7 @@
 #include "consume/output.h"
 
 #include "absl/strings/str_cat.h"
+#include "consume/retryable.h"
 
 namespace vlog::consume {
 namespace {
@@ -93,7 +94,7 @@ Task<void> Output::Run() {
   while (status_.ok() && !pending.records.empty()) {
     Status tried = co_await TryOnce();
     if (tried.ok()) continue;
-    if (!env::IsRetryable(tried)) {
+    if (!IsRetryable(tried)) {
       status_ = tried;
     } else if (!lease_.owned() || given_up_) {
       status_ = absl::AbortedError("the consumer's lease was lost");

@@ -92,7 +92,9 @@ void Directory::MakeKeepers() {
   options.disk_full = [this] { return !journal_->full().ok(); };
   options.driver = options_.archive_driver;
   options.new_logs.kind = options.sealed_kind = loglets::kLocalKind;
-  options.identity = [this] { return journal_ == nullptr ? 0 : journal_->id().value(); };
+  options.identity = [this] {
+    return (journal_ != nullptr ? journal_->id() : view_->id()).value();
+  };
   options.read_only = journal_ == nullptr;
   keepers_ = std::make_unique<keep::Keepers>(*env_, *metastore_, factory_, std::move(options));
   factory_.services().keep = keepers_.get();

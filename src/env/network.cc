@@ -12,6 +12,9 @@ constexpr char kReasonUrl[] = "vlog/disconnect";
 }  // namespace
 
 StatusOr<Address> Address::Parse(const std::string& text) {
+  // The text is not repeated, because it may contain a password.
+  if (text.find('@') != std::string::npos)
+    return absl::InvalidArgumentError("an address has no user or password; write host:port");
   auto wrong = [&text](const char* what) {
     return absl::InvalidArgumentError("address '" + text + "': " + what +
                                       "; write host:port or [v6 address]:port");

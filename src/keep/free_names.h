@@ -3,7 +3,6 @@
 #define VLOG_KEEP_FREE_NAMES_H_
 
 #include <string>
-#include "keep/archiver.h"
 #include "keep/context.h"
 
 namespace vlog::keep {
@@ -20,11 +19,6 @@ Task<StatusOr<FreeName>> ReserveFreeName(metastore::Metastore* metastore, std::s
 // Frees the copy of a failed restore as a deleted log, so that no other restore can still use it.
 Task<void> DiscardCopy(Context* context, metastore::Metastore* metastore, std::string log,
                        virtuallog::Segment copy);
-
-// If `table` becomes the cursor of a missing log, no later log of that name gets the born() that
-// the cursor names. It runs before the cursor exists, so a restore may stop at any point.
-Task<Status> RetireSourceBirth(env::Env* env, metastore::Metastore* metastore,
-                               std::string cursor_log, TableRestore* table);
 
 }  // namespace vlog::keep
 

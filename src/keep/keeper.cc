@@ -28,9 +28,9 @@ constexpr size_t kMostLocalSegments = 1000;
 constexpr size_t kKeptSegments = 100;
 
 // REQUIRES: the log has an archive.
-auto SavedSettings(const Chain& chain) {
+auto SavedSettings(const Chain& chain, const Context& context) {
   return std::tuple(chain.archive()->table, chain.archive()->options, chain.keeping()->retention,
-                    chain.policy());
+                    chain.policy(), context.options.access_changes());
 }
 
 NodeId NextAfter(NodeId node, const std::vector<NodeId>& live) {
@@ -310,12 +310,13 @@ Task<void> Keeper::RunUpload() {
 
 bool Keeper::CheckIsDue() const {
   std::shared_ptr<const Chain> chain = log_->known_chain();
-  return chain->archive() != nullptr && (Now() >= check_at_ || SavedSettings(*chain) != checked_);
+  return chain->archive() != nullptr &&
+         (Now() >= check_at_ || SavedSettings(*chain, context_) != checked_);
 }
 
 Task<Status> Keeper::CheckTable() {
   if (!CheckIsDue()) co_return absl::OkStatus();
-  checked_ = SavedSettings(*log_->known_chain());
+  checked_ = SavedSettings(*log_->known_chain(), context_);
   StatusOr<virtuallog::KeepReply> table = co_await context_.ConfirmTable(log_.get());
   check_at_ = table.ok() ? Now() + kCheckEvery : Instant();
   co_return table.status();

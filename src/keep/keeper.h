@@ -75,7 +75,8 @@ class Keeper {
   Instant check_at_;
   Instant relieve_at_;
   // What the last check has saved in the table.
-  std::tuple<std::string, virtuallog::ArchiveOptions, virtuallog::Retention, loglets::Policy>
+  std::tuple<std::string, virtuallog::ArchiveOptions, virtuallog::Retention, loglets::Policy,
+             uint64_t>
       checked_;
   async::TaskGroup uploading_;
 };

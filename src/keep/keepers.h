@@ -56,7 +56,8 @@ class Keepers final : public virtuallog::KeepService {
     Log log;
     std::unique_ptr<TableRestore> table;
     bool planned = false;
-    std::unique_ptr<LogSource> source;  // of a recall, up to the `end` of the segment `first`
+    // Of a recall, up to the `end` of the segment `first`. Of a restore, see StopCursor().
+    std::unique_ptr<LogSource> source;
     virtuallog::Segment first;
     Lsn end;
     std::unique_ptr<Refill> refill;

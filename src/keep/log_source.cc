@@ -31,6 +31,7 @@ class LiveLog final : public LogSource {
     extent.tail = extent.confirmed = std::min(*tail, tail_.value_or(*tail));
     if (chain->keeping() != nullptr) extent.retention = chain->keeping()->retention;
     extent.policy = log_->IntendedPolicy();
+    extent.write_quorum = log_->IntendedQuorum();
     if (chain->ended() && chain->last().base == extent.tail)
       extent.ended = chain->last().made.reason;
     co_return extent;

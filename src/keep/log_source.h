@@ -20,6 +20,7 @@ class LogSource {
     loglets::Policy policy;
     std::optional<std::string> ended;  // the reason, if the log was sealed permanently
     virtuallog::Retention retention = {};
+    size_t write_quorum = 0;  // SharedLog::IntendedQuorum()
   };
 
   virtual ~LogSource() = default;

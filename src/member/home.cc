@@ -7,12 +7,14 @@
 #include "absl/strings/str_cat.h"
 #include "admin/new_disk.h"
 #include "base/crc64.h"
+#include "client/access.h"
 #include "client/home.h"
 #include "client/operations.h"
 #include "client/rehome.h"
 #include "env/real/real_env.h"
 #include "env/real/real_network.h"
 #include "env/start_threads.h"
+#include "env/trust.h"
 #include "member/config.h"
 #include "member/node_run.h"
 
@@ -23,6 +25,8 @@ constexpr Duration kStartPoll = std::chrono::milliseconds(20);
 constexpr Duration kQuietStart = std::chrono::seconds(1);  // then it says what it waits for
 constexpr Duration kAskPeers = std::chrono::seconds(1);
 constexpr int kRehomeAttempts = 20;
+// An empty file, which is there until the first start has granted the client its permissions.
+constexpr char kGrantFile[] = "grant";
 
 // A node on a thread of its own. Its calls wait for that thread.
 class NodeThread {
@@ -59,6 +63,13 @@ class NodeThread {
     return promise.get_future().get();
   }
 
+  // It does not wait, because the metastore may be unavailable.
+  std::future<Status> Grant(std::string client) {
+    const auto done = std::make_shared<std::promise<Status>>();
+    loop_->Post([=, this] { async::SpawnRoot(loop_->executor(), GrantOnNode(client, done)); });
+    return done->get_future();
+  }
+
   Status Stop(Instant deadline = Instant::Max()) {
     if (run_ == nullptr) return result_;
     loop_->Post([this, deadline] { run_->RequestStop(deadline); });
@@ -73,6 +84,12 @@ class NodeThread {
   }
 
  private:
+  Task<void> GrantOnNode(std::string client, std::shared_ptr<std::promise<Status>> done) {
+    Status granted = Annotate(result_, "the node");
+    if (run_->node() != nullptr) granted = co_await run_->node()->GrantToMember(std::move(client));
+    done->set_value(granted);
+  }
+
   Task<void> Main(std::function<void(Status)> on_failure) {
     NodeRun::Hooks hooks;
     hooks.started = [this](const Status& started) { started_.set_value(started); };
@@ -114,6 +131,7 @@ class MemberHome final : public blocking::StoreHome {
     });
     if (done.ok()) done = co_await AwaitJoined();
     if (done.ok()) done = co_await Connect(executor);
+    if (done.ok()) done = co_await GrantAtFirstStart();
     if (done.ok() && options_.replace_disk) done = co_await ReplaceDisk();
     if (!done.ok() && options_.init) {
       done = Status(done.code(), Message(done) + ". " + options_.directory +
@@ -206,7 +224,36 @@ class MemberHome final : public blocking::StoreHome {
     ClusterId of_name(Crc64(config_.cluster.name) | 1);
     if (!request.cluster) request.cluster = others.ok() ? others->cluster : of_name;
     identity = co_await server::FormatDataDirectory(*env_, std::move(request));
-    co_return identity.status();
+    if (!identity.ok() || !options_.init || OwnClient().empty()) co_return identity.status();
+    const auto marked = co_await env_->disk().Open(kGrantFile, env::OpenMode::kCreate);
+    VLOG_CO_RETURN_IF_ERROR(marked);
+    co_return co_await env_->disk().SyncDirectory("");
+  }
+
+  // The name that needs permissions; "" without certificates, and for an operator.
+  std::string OwnClient() const {
+    const std::shared_ptr<const env::Certificate> own = env_->network().certificate();
+    return own != nullptr && own->kind == env::PeerKind::kClient ? env::NameOf(*own) : "";
+  }
+
+  Task<Status> GrantAtFirstStart() {
+    const auto marked = co_await env_->disk().Open(kGrantFile, env::OpenMode::kRead);
+    if (absl::IsNotFound(marked.status()) || OwnClient().empty()) co_return absl::OkStatus();
+    VLOG_CO_RETURN_IF_ERROR(marked);
+    const std::string what = "waiting for the metastore to grant " + OwnClient() + " permissions";
+    for (std::future<Status> grant = node_.Grant(OwnClient());;) {
+      const Status paused = co_await Pause(what, kStartPoll);
+      VLOG_CO_RETURN_IF_ERROR(paused);
+      if (grant.wait_for(Duration(0)) != std::future_status::ready) continue;
+      const Status granted = grant.get();
+      if (granted.ok()) break;
+      if (!env::IsTransient(granted)) co_return granted;
+      grant = node_.Grant(OwnClient());
+    }
+    co_await client::AskNodesForClients(&cluster_->cluster());
+    const Status removed = co_await env_->disk().Remove(kGrantFile);
+    VLOG_CO_RETURN_IF_ERROR(removed);
+    co_return co_await env_->disk().SyncDirectory("");
   }
 
   Task<Status> AwaitJoined() {

@@ -3,7 +3,8 @@ vlog_library(metastore
   SOURCES metastore.cc file/file_metastore.cc
   DEPS vlog_storage)
 vlog_library(metastore_paxos
-  SOURCES paxos/access_table.cc paxos/acceptor_core.cc paxos/acceptor_encoding.cc paxos/acceptor_server.cc paxos/directory.cc
+  SOURCES paxos/access_denial.cc paxos/access_plans.cc paxos/access_table.cc paxos/acceptor_core.cc paxos/acceptor_encoding.cc
+          paxos/acceptor_server.cc paxos/cluster_metastore.cc paxos/directory.cc
           paxos/operation_core.cc paxos/paxos_metastore.cc paxos/register_changes.cc paxos/register_client.cc
           paxos/register_lookup.cc paxos/register_purge.cc
           paxos/register_value.cc paxos/register_wire.cc paxos/slot/acceptor.cc paxos/slot/proposer.cc

@@ -44,7 +44,6 @@ AccessTable VisibleTo(const rpc::Request& request, const AccessTable& table) {
   if (request.Check(Right::kOperate, rpc::kCluster).ok()) return table;
   AccessTable own;
   std::string who = request.Who();
-  own.rules.clear();
   for (const metastore::AccessRule& rule : table.rules) {
     if (metastore::Covers(rule.who, who)) own.rules.push_back(rule);
   }

@@ -1,6 +1,7 @@
 // The admin requests that concern the whole cluster: the log catalog, members, the engine and
 // access rules.
 #include "metastore/paxos/acceptor_core.h"
+#include "metastore/paxos/access_plans.h"
 #include "server/act_rights.h"
 #include "server/act_server.h"
 #include "virtuallog/log_names.h"
@@ -89,31 +90,61 @@ ActServer::Answer ActServer::ChangeVoters(ActRequest act) {
 }
 
 ActServer::Answer ActServer::ChangeMembers(rpc::Request request, ActRequest act) {
-  metastore::Act record = NewAct(request, metastore::ToString(act.members), std::move(act.reason));
-  bool proven = request.peer != nullptr && request.peer->certificate != nullptr;
-  if (proven) act.members.act = std::move(record);
+  act.members.act = NewAct(request, metastore::ToString(act.members), std::move(act.reason));
   act.members.condition = act.condition;
   Status changed = co_await store_->ChangeMembers(std::move(act.members));
   VLOG_CO_RETURN_IF_ERROR(changed);
   co_return ActReply();
 }
 
-ActServer::Answer ActServer::ChangeEngine(metastore::EngineStep step, ActRequest act) {
-  const Status done = co_await store_->ChangeEngine(step, EngineId(act.version.value()));
+ActServer::Answer ActServer::ChangeEngine(rpc::Request request, metastore::EngineStep step,
+                                          ActRequest act) {
+  Status done;
+  if (step != metastore::EngineStep::kCheck && options_.engine != nullptr) {
+    // The steps are not one write, so an audit entry puts the request in order with the others.
+    const bool attaches = step == metastore::EngineStep::kAttach;
+    metastore::MemberChange entry;
+    entry.act = NewAct(request, attaches ? metastore::kAttachAct : metastore::kDetachAct, "");
+    entry.condition = act.condition;
+    done = co_await store_->ChangeMembers(std::move(entry));
+  }
+  if (done.ok()) done = co_await store_->ChangeEngine(step, EngineId(act.version.value()));
   VLOG_CO_RETURN_IF_ERROR(done);
   co_return ActReply();
 }
 
+Task<Status> ActServer::GrantToMember(std::string client) {
+  if (peers_ == nullptr || stopping_) co_return absl::UnavailableError("the node does not serve");
+  if (store_ == nullptr) Open();
+  const NodeId self = peers_->identity().node;
+  metastore::Act record{env_.WallNow(), absl::StrCat("node/", self.value()), self, "",
+                        metastore::kMemberGrantReason};
+  metastore::ClusterMetastore::AccessPlan plan = [client](const metastore::AccessTable& now) {
+    return metastore::PlanMemberGrant(now, client);
+  };
+  ++running_;
+  const Status granted = co_await store_->PlanAccess(std::move(plan), std::move(record));
+  --running_;
+  idle_.NotifyAll();
+  co_return absl::IsAlreadyExists(granted) ? absl::OkStatus() : granted;
+}
+
 ActServer::Answer ActServer::ChangeAccess(rpc::Request request, ActRequest act) {
   metastore::Act record = NewAct(request, metastore::ToString(act.access), std::move(act.reason));
-  Status changed = co_await store_->ChangeAccess(std::move(act.access), std::move(record));
+  Status changed = co_await store_->ChangeAccessIf(std::move(act.access), std::move(record),
+                                                   act.condition.audit);
   VLOG_CO_RETURN_IF_ERROR(changed);
-  co_return co_await ReadAccess(std::move(request));
+  co_return ActReply();
 }
 
 ActServer::Answer ActServer::ReadAccess(rpc::Request request) {
   StatusOr<std::shared_ptr<const Directory>> read = co_await store_->ReadSharedDirectory();
   VLOG_CO_RETURN_IF_ERROR(read);
+  // A caller that has asked all nodes can then rely on a change that it has made.
+  const Instant until = env_.scheduler().Now() + std::chrono::seconds(1);
+  for (Status waited; waited.ok() && following_ && !stopping_ &&
+                      (directory_ == nullptr || directory_->access != (*read)->access);)
+    waited = co_await followed_.Wait(until);
   ActReply reply;
   metastore::PutAccessTable(&reply.value, VisibleTo(request, (*read)->access));
   bool operates = request.Check(Right::kOperate, rpc::kCluster).ok();

@@ -52,7 +52,7 @@ struct FieldList {
 void AddKeep(const virtuallog::KeepRequest& keep, FieldList& add) {
   using What = virtuallog::KeepRequest::What;
   const auto& [what, log, born, retention, archive, table, from, until, until_time, max_bytes,
-               force, who, more, condition] = keep;
+               force, who, more, condition, writer] = keep;
   const auto& [store, every, local_for, local_bytes, history] = archive;
   const auto& [keep_for, keep_bytes] = retention;
   const virtuallog::ArchiveOptions usual;
@@ -61,7 +61,7 @@ void AddKeep(const virtuallog::KeepRequest& keep, FieldList& add) {
   add("every", every, usual.every)("local_for", local_for, usual.local_for);
   add("local_bytes", local_bytes, usual.local_bytes)("history", history, usual.history);
   add("from", from)("until", until)("until_time", until_time)("max_bytes", max_bytes);
-  add("force", force)("born", born.value_or(SegmentIndex()));
+  add("force", force)("born", born.value_or(SegmentIndex()))("writer", writer);
   add("with_retention", more.with_retention)("leave_evicted", more.leave_evicted);
 }
 

@@ -26,6 +26,7 @@
 #include "server/cluster_watch.h"
 #include "server/log.h"
 #include "server/node_identity.h"
+#include "server/node_options.h"
 #include "server/own_lives.h"
 #include "server/peer_memory.h"
 
@@ -51,27 +52,6 @@ class TlsWatch;
 // The folder of the journal in the data directory.
 inline constexpr char kJournalDirectory[] = "journal";
 
-struct NodeOptions {
-  NodeConfig config;
-  std::vector<std::unique_ptr<loglets::HostableKind>> kinds;
-  // Registers the same kinds as clients see them, for the monitor; null: the node watches nothing.
-  std::function<void(env::Env&, rpc::Peers&, std::vector<NodeId>, loglets::NodesInService,
-                     loglets::LogletFactory*)>
-      client_kinds;
-  std::string version;             // of the program, for people
-  std::function<TlsStatus()> tls;  // for an Env that the caller protects, without tls.dir
-  Protocols protocols;  // that it speaks; others than its own make it a node of another version
-  SweepBounds sweep;
-  bool strict_access = false;  // see rpc::Guard; for simulations
-  // Whether the start fails if network.http has its default and that address is in use.
-  bool needs_default_http = false;
-  engine::Driver engine_driver = nullptr;                 // for engine.url
-  keep::Driver archive_driver = nullptr;                  // for [stores]
-  std::function<void(const std::string&)> on_stall = {};  // as HostContext::stalled
-  // As HostContext::protocol_failed. Null: `on_stall` is called instead.
-  std::function<void(const std::string&)> on_protocol_error = {};
-};
-
 // Checks the files in tls.dir, if it is set, and takes cluster.id from the certificate. An error
 // says what is wrong with them.
 Status CheckCertificates(NodeConfig* config, std::vector<std::string>* warnings);
@@ -90,7 +70,7 @@ class Node {
   //   kNotFound, kAlreadyExists, kInvalidArgument, kDataLoss   as DataDirectory::Open()
   //   kDataLoss         the journal is gone, or damaged beyond what it can settle
   //   kAlreadyExists    another socket listens at network.listen
-  //   kInvalidArgument  network.listen is not an address of this machine
+  //   kInvalidArgument  network.listen is not an address of this machine, or see FindExposure()
   //   others            of disk and network, and as CheckCertificates()
   static Task<StatusOr<std::unique_ptr<Node>>> Start(env::Env& env, NodeOptions options,
                                                      Logger log);
@@ -123,6 +103,8 @@ class Node {
 
   // kPermissionDenied: the certificate is revoked.
   Status Admits(const env::Certificate& who) const;
+  // Carries out metastore::PlanMemberGrant(). After a transient error, call it again.
+  Task<Status> GrantToMember(std::string client);
   // What others may call, and for whom it is.
   std::map<rpc::Method, rpc::Access> methods() const { return dispatcher_.methods(); }
 

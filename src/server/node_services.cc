@@ -101,6 +101,9 @@ Status Node::ApplySettings() {
         "tls.mode needs tls.dir and a real network: set tls.dir to the certificate directory "
         "(simulations have no TLS)");
   }
+  const std::optional<Exposure> open = FindExposure(config_);
+  if (open && env_.network().certificate() == nullptr)
+    return absl::InvalidArgumentError(open->key + " " + open->problem);
   if (network == nullptr) return absl::OkStatus();
   std::vector<std::string> warnings;
   std::string lowered = FitOpenFiles(env::OpenFileLimit(), &config_);
@@ -166,7 +169,7 @@ Status Node::ListenForPages(const env::Address& at) {
   options.max_connections = config_.limits.http_connections;
   options.idle_timeout = config_.timeouts.http_idle;
   // Loopback stays plain. Checking the Host header protects it against DNS rebinding.
-  if (tls_watch_ != nullptr && IsLoopback(at)) {
+  if (IsLoopback(at)) {
     std::string process = env_.ProcessName();
     options.hosts = {process.substr(0, process.rfind(':')),
                      ParseAddress(config_.network.http)->host};

@@ -6,6 +6,7 @@ vlog_library(virtuallog
           reader_hidden.cc shared_log_visibility.cc reconciler_core.cc reconfigurer.cc reconfigurer_help.cc
           rehomer.cc repairer.cc repairer_sealed.cc
           catch_up_watch.cc chain_room.cc seal_guard.cc segment_loglet.cc shared_log.cc shared_log_keeping.cc
-          shared_log_trim.cc replica_check.cc state_upkeep.cc swap_guard.cc swap_hints.cc trim_check.cc
+          shared_log_replication.cc shared_log_trim.cc replica_check.cc restore_steps.cc restored_quorum.cc
+          state_upkeep.cc swap_guard.cc swap_hints.cc trim_check.cc
           inventory_core.cc leader_return.cc move_room.cc preferred_leader_core.cc read_ahead.cc read_aheads.cc
   DEPS vlog_loglets vlog_metastore)

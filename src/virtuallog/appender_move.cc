@@ -6,6 +6,8 @@
 #include "virtuallog/check_tail.h"
 #include "virtuallog/find_batches.h"
 #include "virtuallog/hidden_records.h"
+#include "virtuallog/restored_quorum.h"
+#include "virtuallog/swap_guard.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -16,6 +18,18 @@ Status CannotCheck(const std::string& log) {
   return absl::UnknownError("the record may be in the log '" + log +
                             "': the positions that could hold it were trimmed or lost before the "
                             "client could check them");
+}
+
+Status CheckRestoredQuorum(LogContext& context) {
+  const Proposal& made = context.chain()->last().made;
+  const loglets::Needs needs = NeedsOfProposal(context.factory(), made);
+  const size_t awaited = AwaitedQuorum(made, needs);
+  if (awaited == 0) return absl::OkStatus();
+  return WithCauses(absl::ResourceExhaustedError(absl::StrCat(
+                        "the restored log '", context.log(), "' had a write quorum of ", awaited,
+                        " and has one of ", needs.promised(), ", so it takes no appends yet; ",
+                        AwaitedQuorumAdvice(context.log()))),
+                    kCauseAwaitsQuorum);
 }
 
 }  // namespace
@@ -30,7 +44,7 @@ Task<void> Appender::Move() {
     const bool stale =
         absl::IsNotFound(moved) || absl::IsOutOfRange(moved) || absl::IsAlreadyExists(moved);
     const bool final = !(env::IsRetryable(moved) || stale) || context_.deleted() ||
-                       context_.env().scheduler().stopping();
+                       HasCause(moved, kCauseAwaitsQuorum) || context_.env().scheduler().stopping();
     if (final && early_) {
       core_.GiveUp(moved);
       break;
@@ -120,6 +134,12 @@ bool Appender::SettleEarly() {
 }
 
 Task<Status> Appender::EnterLastSegment() {
+  if (!CheckRestoredQuorum(context_).ok()) {
+    // No seal tells this handle that the log has grown, because it sends nothing.
+    Status grown = co_await context_.Refresh();
+    if (grown.ok()) grown = CheckRestoredQuorum(context_);
+    VLOG_CO_RETURN_IF_ERROR(grown);
+  }
   std::shared_ptr<const Chain> chain = context_.chain();
   if (chain->deleted()) co_return context_.Deleted();
   if (chain->ended()) {

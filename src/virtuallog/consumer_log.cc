@@ -179,6 +179,20 @@ std::string EncodeState(const ConsumerState& state) {
   return out;
 }
 
+RecordRun StopRecordOf(ConsumerState state, Lsn tail) {
+  state.source_born = SegmentIndex(state.source_born.value() | kOrphanedBirth);
+  state.holder_id = 0;
+  const RecordId id{WriterId(loglets::StableHash("restore")), SeqNo(tail.value() + 1)};
+  BatchBuilder batch(id.writer, id.seq);
+  batch.Add(EncodeState(state));
+  return {tail, tail + 1, id, std::move(batch).Finish().body};
+}
+
+std::string SeekCommand(const ConsumerName& consumer, Lsn to) {
+  return absl::StrCat("vlog --log ", consumer.source, " consumers seek ", consumer.name, " ",
+                      to.value());
+}
+
 StatusOr<ConsumerState> DecodeState(std::string_view record) {
   if (!record.starts_with(kStateMagic))
     return absl::NotFoundError("the record in the cursor's log is not a consumer's state");

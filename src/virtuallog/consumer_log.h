@@ -52,8 +52,17 @@ struct ConsumerState {
   PendingOutput pending;
 };
 
-// Added to the `source_born` of a cursor that was restored without its log. No log gets so high.
+// Added to the `source_born` of a restored cursor that may be ahead of its handler's effects. No
+// log gets so high, so the consumer stops until it is sought. Until then the cursor holds trims
+// back.
 inline constexpr uint64_t kOrphanedBirth = uint64_t{1} << 62;
+inline bool AwaitsSeek(const ConsumerState& state) {
+  return state.source_born.value() >= kOrphanedBirth;
+}
+// The record at `tail` with which a restore marks `state` so. It depends on nothing else.
+RecordRun StopRecordOf(ConsumerState state, Lsn tail);
+// "vlog --log orders consumers seek mail 17"
+std::string SeekCommand(const ConsumerName& consumer, Lsn to);
 
 // What a state needs beside the pending records and 4 bytes for each.
 inline constexpr size_t kStateOverheadBytes = 1024;

@@ -19,6 +19,7 @@ struct Origin {
   std::string reason = "created";
   std::optional<std::string> sealed;   // the reason, if it has ended at `base`
   std::optional<Segment> filled = {};  // a sealed segment that ends at `base`
+  size_t write_quorum = 0;             // see restored_quorum.h
 };
 
 struct OpenOptions {

@@ -7,6 +7,7 @@
 #include "base/user_text.h"
 #include "virtuallog/acts.h"
 #include "virtuallog/preferred_leader_core.h"
+#include "virtuallog/restored_quorum.h"
 #include "virtuallog/seal_guard.h"
 #include "virtuallog/segment_loglet.h"
 #include "virtuallog/swap_guard.h"
@@ -116,6 +117,7 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   const loglets::Needs after = (*kind)->NeedsOf(proposal.params);
   if (other_kind && proposal.policy) proposal.policy = PolicyToStore(before, propose, after);
   if (GetsStandIn(request, last.made, before, policy, after)) proposal.reason += kStandInNote;
+  AwaitQuorum(AwaitedQuorum(last.made, before.needs), policy, after, &proposal);
   co_return std::move(proposal);
 }
 

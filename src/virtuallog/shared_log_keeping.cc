@@ -3,6 +3,7 @@
 
 #include "base/effect_gate.h"
 #include "metastore/metastore.h"
+#include "virtuallog/restored_quorum.h"
 #include "virtuallog/seal_guard.h"
 #include "virtuallog/settings.h"
 #include "virtuallog/shared_log.h"
@@ -137,6 +138,8 @@ Task<StatusOr<Proposal>> SharedLog::SealEmpty(Segment last) {
   StatusOr<std::string> params = co_await (*kind)->ProposeParams(std::move(request));
   VLOG_CO_RETURN_IF_ERROR(params);
   next = {next.id, next.kind, *params, "the archive was turned off", env().ProcessName()};
+  AwaitQuorum(AwaitedQuorum(last.made, (*kind)->NeedsOf(last.made.params)),
+              context_.chain()->policy(), (*kind)->NeedsOf(next.params), &next);
   LogletId id{name(), SegmentIndex(last.index.value() + 1), next.id};
   Status prepared = co_await (*kind)->Prepare(std::move(id), next.params);
   if (prepared.ok()) prepared = co_await CheckSealCanFinish(&context_, last);

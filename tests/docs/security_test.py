@@ -24,7 +24,7 @@ class Security(example_cluster.TestCase):
 
     def test_revocation(self):
         output = self.on_cluster(
-            manual.script(PAGE, "Issue a certificate"), "cp -a certs before",
+            manual.script(PAGE, "Issue a certificate"), "vlog access allow billing append orders", "cp -a certs before",
             manual.script(PAGE, "Revoke a certificate"),
             "while vlog --certs before --as client-billing logs; do sleep 0.1; done",
             "export VLOG_AS=client-billing", CHECK_LOG)

@@ -254,13 +254,13 @@ class Folder(AnyStore, Rig):
         for name, expected in (("slow", "2345new"), ("fast", "new")):
             self.assertIn(expected, self.vlog("--log", "orders", "consume", name, "--until-tail", "--", "cat"))
 
-    def test_a_restored_cursor_comes_with_a_warning_that_it_may_be_ahead_of_other_logs(self):
+    def test_a_restore_prints_the_seek_that_starts_a_consumer_again(self):
         where = self.directory_with(self.store())
         self.vlog(*where, "--log", "orders", "append", "first")
         self.vlog(*where, "--log", "orders", "consume", "start", "--until-tail", "--", "true")
         self.vlog(*where, "backup", "--store", "cold")
         where = self.directory_with(self.store(), "new")
-        self.assertIn("vlog --log orders consumers seek start LSN", self.vlog(*where, "restore", "cold", "--all"))
+        self.assertIn("vlog --log orders consumers seek start 1", self.vlog(*where, "restore", "cold", "--all"))
         self.assertNotIn("seek", self.vlog(*where, "restore", "cold", "--all"))
 
     def test_a_restored_record_keeps_its_key_and_a_reused_lsn_gets_another(self):

@@ -170,7 +170,7 @@ class Settings(fixture.Cluster):
         return self.run_program(fixture.VLOGD, "--check-config", *flags, VLOG_PEERS=self.PEERS, **variables).stdout
 
     def test_the_peers_supply_the_address_or_the_id(self):
-        self.assertRegex(self.effective(VLOG_NODE_ID="2", VLOG_NETWORK_LISTEN="0.0.0.0:7400"),
+        self.assertRegex(self.effective(VLOG_NODE_ID="2", VLOG_NETWORK_LISTEN="0.0.0.0:7400", VLOG_TLS_MODE="off"),
                          f'advertise = "{HOST}:2" +# derived')
         self.assertRegex(self.effective(VLOG_NETWORK_ADVERTISE=HOST + ":3"), r"\[node]\nid = 3 +# derived")
 

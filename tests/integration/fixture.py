@@ -97,11 +97,12 @@ class Node:
             return found
         return poll(look, lambda: "no '%s' in\n%s" % (pattern, self.log()))
 
-    def get(self, page):
+    def get(self, page, **headers):
         """(status, body) over HTTP."""
         http = self.await_log(r'msg="serves pages" http=(\S+)').group(1)
         try:
-            with urllib.request.urlopen("http://%s%s" % (http, page), timeout=PATIENCE) as answer:
+            request = urllib.request.Request("http://%s%s" % (http, page), headers=headers)
+            with urllib.request.urlopen(request, timeout=PATIENCE) as answer:
                 return answer.status, answer.read().decode()
         except urllib.error.HTTPError as error:
             return error.code, error.read().decode()

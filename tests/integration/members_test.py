@@ -141,6 +141,24 @@ class Members(embedding_rig.Rig):
             with self.assertRaises(vl.PermissionDenied):
                 vl.connect("127.0.0.1:%d" % self.nodes[2].rpc_port, certificates="")
 
+    def test_the_first_start_grants_the_client_its_permissions_once(self):
+        self.prepare(1)
+        node, = self.nodes
+        shutil.rmtree(node.directory)
+        for name in "shop", "guest":
+            self.vlog("cert", "client", name)
+
+        def member(**options):
+            return vl.member(1, "1=127.0.0.1:%d" % node.rpc_port, self.path("data"), certificates=self.certs,
+                             client_name="shop", **options)
+
+        with member(init=True) as store:
+            store.log("a").append(b"granted")
+            self.assertIn("vlog access allow guest", self.vlog("--as", "guest", "--log", "a", "read", code=1))
+            self.vlog("access", "remove", "shop", "append,trim,reconfigure", "*")
+        with member() as store, self.assertRaises(vl.PermissionDenied):
+            store.log("a").append(b"removed")
+
     def test_wrong_options_create_nothing(self):
         good = {"id": 1, "peers": self.peers, "directory": self.path("data"), "init": True}
         for wrong, text in (({"id": 4}, "not among them"), ({"peers": "127.0.0.1:1"}, "a node ID"),
@@ -148,6 +166,7 @@ class Members(embedding_rig.Rig):
                             ({"replace_disk": True}, "set one"), ({"directory": ""}, "not be empty"),
                             ({"settings": {"limit.record": 1}}, "no setting 'limit.record'"),
                             ({"settings": {"limits.record": "big"}}, "limits.record"),
+                            ({"peers": "1=192.0.2.1:7400", "certificates": ""}, "not a loopback address"),
                             ({"certificates": self.folder}, "vlog cert make"),
                             ({"init": False, "replace_disk": True, "timeout": 0.5},
                              "waiting for another node")):

@@ -182,7 +182,7 @@ class Restores(archive_test.Rig):
         self.vlog(*where, "backup", "--store", "cold")
         self.vlog(*new, "restore", "cold", "--all")
         self.vlog(*new, "append", "not handled")
-        self.assertIn("created again", self.vlog(*new, *consume, code=1))
+        self.assertIn("was restored", self.vlog(*new, *consume, code=1))
 
     def test_cursors_and_logs_of_different_directories_do_not_mix(self):
         where, early, cut = map(self.fresh, ("old", "early", "cut"))
@@ -196,8 +196,108 @@ class Restores(archive_test.Rig):
         self.assertIn("consumers seek mail 2", self.vlog(*cut, "restore", "cold", "--all"))
         self.vlog(*early, "delete", "default", "--yes")
         self.assertIn("consumers seek mail 2", self.vlog(*early, "restore", "cold", table))
-        for each in cut, early:
-            self.assertIn("created again", self.vlog(*each, *consume, code=1))
+        self.assertIn("was restored", self.vlog(*cut, *consume, code=1))
+        self.assertIn("created again", self.vlog(*early, *consume, code=1))
+
+    def test_a_restored_cursor_waits_for_a_seek_and_still_checks_its_output(self):
+        where, new, again = map(self.fresh, ("old", "new", "again"))
+        consume = ("consume", "copy", "--to", "out", "--until-tail", "--", "cat")
+        self.vlog(*where, "append", "a")
+        self.vlog(*where, *consume)
+        self.vlog(*where, "backup", "--store", "cold")
+        self.vlog(*where, "append", "b")
+        self.vlog(*where, *consume)
+        for log in "default", "default.consumer.copy":
+            self.vlog(*where, "--log", log, "archive", "now")
+        self.assertIn("consumers seek copy 2", self.vlog(*new, "restore", "cold", "--all"))
+        self.assertIn("consumers seek copy 2", self.vlog(*new, *consume, code=1))
+        self.assertEqual(self.vlog(*new, "trim", "2").splitlines()[-1], "0")
+        # The record that stops the cursor does not make the tables of this restore count.
+        self.vlog(*new, "backup", "--store", "cold")
+        self.vlog(*again, "restore", "cold", "--all", "--read-only")
+        self.vlog(*again, "consumers", "seek", "copy", "2")
+        self.vlog(*again, "append", "c")
+        self.assertIn("seek", self.vlog(*again, *consume, code=1))
+        self.vlog(*new, "consumers", "seek", "copy", "1")
+        self.vlog(*new, *consume)
+        self.assertEqual(self.vlog(*new, "--log", "out", "read"), "a\nb\n")
+
+    def test_a_restored_log_waits_for_its_write_quorum(self):
+        self.cluster_with(self.store())
+        kinds = ("sequencer", "ledger", "isr", "striped", "raft", "paxos")
+        for kind in kinds:
+            self.vlog("create", kind, "--kind", kind)
+            self.vlog("--log", kind, "append", "old")
+        self.vlog("append", "old")
+        self.vlog("consume", "mail", "--until-tail", "--", "true")
+        self.vlog("--log", "archived", "append", "old")
+        self.vlog("--log", "archived", "archive", "on", "cold")
+        self.vlog("--log", "archived", "archive", "now")
+        self.vlog("delete", "archived", "--yes")
+        self.kill_all()
+        self.run_program(fixture.VLOGD, "--recover", "copy", *(node.directory for node in self.nodes))
+        for node in self.nodes:
+            shutil.rmtree(node.directory)
+        first = self.nodes[0]
+        first.init("--restore", self.path("copy"))
+        first.start()
+        first.await_ready()
+        self.assertIn("vlog undrain", self.vlog("restore", "cold", "--all", "--leave-evicted"))
+        self.vlog("--log", "archived", "archive", "off", "--recall")
+        # A restart makes each log fail over.
+        first.stop(signal.SIGKILL)
+        first.start()
+        first.await_ready()
+        for log in (*kinds, "archived"):
+            self.assertEqual(self.vlog("--log", log, "read"), "old\n")
+            self.assertRegex(self.vlog("--log", log, "append", "early", code=1), "undrain.*--replication")
+        self.assertIn("takes no appends", self.attempt("status", "--check")[1])
+        self.vlog("reconfigure", "--replication", "1/1", "--reason", "x; appends wait for a write quorum of 9")
+        self.vlog("append", "accepted")
+        for node in self.nodes[1:]:
+            node.init()
+            node.start()
+            node.await_ready()
+            self.vlog("undrain", str(node.number))
+        for log in (*kinds, "archived"):
+            poll(lambda log=log: self.attempt("--log", log, "append", "late")[0] == 0, lambda: self.attempt("status"))
+            self.assertEqual(self.vlog("--log", log, "read"), "old\nlate\n")
+        # Stopped disks may have a cursor that is newer than its handler's effects.
+        self.assertIn("consumers seek", self.vlog("consume", "mail", "--until-tail", "--", "true", code=1))
+
+    def test_an_operator_chooses_between_two_lists_of_permissions(self):
+        self.cluster_with(self.store())
+        self.vlog("access", "allow", "reports", "read", "metrics")
+        table = self.back_up((), "salaries")
+        self.vlog("access", "revoke", "0xabc123")
+        saved = pathlib.Path(self.path("cold", table, "_vlog/access"))
+        poll(lambda: b"abc123" in saved.read_bytes(), saved.read_bytes)
+        self.wipe()
+        self.cluster_with(self.store())
+        self.vlog("access", "allow", "*", "append", "*")
+        before = self.vlog("access", "list")
+        self.assertIn("--permissions", self.vlog("restore", "cold", "--all", code=2))
+        self.assertEqual((self.vlog("logs"), self.vlog("access", "list")), ("", before))
+        self.vlog("restore", "cold", table, "--into", "one", "--read-only")
+        self.assertEqual(self.vlog("access", "list"), before + "revoked: abc123\n")
+        for choice, entry in (("current", "client/*"), ("archived", "client/reports")):
+            self.vlog("restore", "cold", "--all", "--read-only", "--permissions", choice)
+            self.assertEqual([line.split()[0] for line in self.vlog("access", "list").splitlines()[1:]],
+                             [entry, "revoked:"])  # The second restore finds no log missing.
+
+    def test_a_table_is_private_and_only_its_writer_purges_it_unasked(self):
+        self.addCleanup(os.umask, os.umask(0))
+        where, other = self.fresh("live"), self.fresh("other")
+        table = self.back_up(where, "a record")
+        self.assertEqual({path.stat().st_mode & 0o777 for path in pathlib.Path(self.path("cold")).rglob("*")},
+                         {0o660, 0o770})
+        self.vlog(*other, "append", "a record")
+        before, purge = self.objects(), (*other, "archive", "purge", "cold", table, "--yes")
+        writer = self.vlog(*purge, code=2).partition("--writer ")[2].split()[0]
+        self.vlog(*purge, "--writer", "0" * 16, code=2)
+        self.assertEqual(self.objects(), before)
+        self.vlog(*purge, "--writer", writer)
+        self.assertEqual(self.objects(), {})
 
     def test_the_housekeeping_of_delta_tools_deletes_no_commit(self):
         where = self.fresh("d")

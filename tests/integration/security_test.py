@@ -61,7 +61,7 @@ class Security(fixture.Cluster):
         # Several certificates: one has to be chosen.
         self.vlog("cert", "client", "billing")
         self.assertIn("client-billing, operator-", self.run_vlog("tail", code=2)[1])
-        self.vlog("--as", "billing", "tail")
+        self.assertIn("no permission", self.run_vlog("--as", "billing", "tail", code=1)[1])
 
     def test_certificates_of_others_are_refused_with_the_reason(self) -> None:
         self.start(1, tls=True)
@@ -213,9 +213,13 @@ class Security(fixture.Cluster):
         def access(*words: str, code: int = 0) -> str:
             return self.run_vlog("--as", mine, "access", *words, code=code)[0]
 
+        for command, needs in (("drain 1", "operate"), ("trim 0", "read,trim default"), ("append 1", "append default")):
+            said = self.run_vlog("--as", "billing", *command.split(), code=1)[1]
+            self.assertIn(f"grant it with: vlog access allow billing {needs}\n", said)
+        access("allow", "*", "append", "*")
         self.vlog("--as", "billing", "append", "1")
-        access("remove", "*", "append,trim,reconfigure", "*")
-        access("remove", "*", "append", "*", code=1)
+        access("remove", "*", "append", "*")
+        access("remove", "*", "append", "*")
         access("allow", "billing", "read", "default")
         poll(lambda: "no ACL entry grants it" in access("explain", "billing", "append", "default", code=1),
              lambda: "it may still append")

@@ -174,6 +174,7 @@ def http_idle(rig: Rig, key: str) -> None:
 
 
 def admits_a_second_process(rig: Rig) -> bool:
+    rig.vlog("access", "allow", "app", "append", "default")
     rig.vlog("cert", "client", "app")
     rig.vlog("create", "default")
     with subprocess.Popen([fixture.VLOG, "--as", "app", "append", "--acks", "--lines", "-"],

@@ -31,6 +31,8 @@ class Cluster(fixture.Cluster):
             self.assertEqual(node.metric("vlog_metastore_votes"), 1)
             self.assertGreater(node.metric("vlog_journal_groups_total"), 0)
             self.assertGreater(node.metric("process_resident_memory_bytes"), 1 << 20)
+        # A web page that has given its own name this machine's address.
+        self.assertEqual(nodes[0].get("/status", Host="strangers.example")[0], 421)
         self.assertEqual(len(lists), 1)
         self.assertEqual(len(json.loads(lists.pop())), 3)
         self.assertEqual(nodes[0].stop(signal.SIGTERM), 0)

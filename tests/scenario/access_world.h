@@ -15,13 +15,15 @@ inline std::shared_ptr<const env::Certificate> CertificateOf(env::PeerKind kind,
 }
 
 struct AccessWorld {
-  explicit AccessWorld(uint64_t seed, uint64_t count = 3) : nodes(seed, count) {
+  explicit AccessWorld(uint64_t seed, uint64_t count = 3, bool admits_all = true)
+      : nodes(seed, count) {
     for (uint64_t node = 1; node <= count; ++node) {
       nodes.fabric.SetCertificate(NodeWorld::Host(node),
                                   CertificateOf(env::PeerKind::kNode, std::to_string(node)));
     }
     nodes.StartAll();
     REQUIRE(nodes.AwaitJoined());
+    if (admits_all) AdmitAllClients(nodes);
   }
   // Connected, on a host of the same name.
   std::unique_ptr<Person> Join(env::PeerKind kind, const std::string& name) {

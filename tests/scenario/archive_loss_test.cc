@@ -242,7 +242,10 @@ TEST_CASE("Restore: no later log gets the birth that a restored cursor names") {
   world.nodes.RunFor(minutes(1));
   if (steps > 0) REQUIRE(Message(world.user.Run(RunRestore(service, source))).empty());
   virtuallog::SharedLog* log = world.user.Run(world.user.cluster->OpenOrCreateLog("b")).value();
-  CHECK(log->known_chain()->born() > state.source_born);
+  virtuallog::SharedLog* states = world.user.Run(world.user.cluster->OpenLog(cursor.log)).value();
+  const virtuallog::LastState last = world.user.Run(virtuallog::ReadLastState(*states)).value();
+  CHECK(last.at == Lsn(world.written.size()));
+  CHECK(AwaitsSeek(last.state.value_or(state)));
   CHECK(world.user.Run(ContentsOf(log)).value() == (steps > 0 ? world.written : Contents()));
 }
 

@@ -4,6 +4,7 @@
 #include "admin/node_wire.h"
 #include "backup/recover.h"
 #include "backup/restore.h"
+#include "client/operations.h"
 #include "rpc/server.h"
 #include "scenario/lifecycle.h"
 
@@ -82,6 +83,41 @@ Task<Status> Meddle(client::Cluster* cluster, std::vector<std::string>* successe
     (void)co_await cluster->env().scheduler().Sleep(milliseconds(100));
   }
   co_return cluster->lost();
+}
+
+TEST_CASE("Restore: no append is acknowledged before the log has its write quorum again") {
+  const std::string how = GENERATE("restored", "recovered");
+  const std::string kind = GENERATE("sequencer", "ledger", "isr", "striped", "raft", "paxos");
+  CAPTURE(how, kind);
+  NodeWorld nodes(1);
+  nodes.StartAll();
+  REQUIRE(nodes.AwaitJoined());
+  {
+    Person old(nodes, "old");
+    old.Connect(1);
+    REQUIRE(old.Run(old.cluster->CreateLog("a", client::NewLog{kind})).ok());
+    nodes.RunFor(seconds(1));
+  }
+  Succeed(nodes, how);
+  nodes.Start(1);
+  REQUIRE(nodes.AwaitJoined());
+  Person user(nodes, "user");
+  user.Connect(1);
+  virtuallog::SharedLog* log = user.Run(user.cluster->OpenLog("a")).value();
+  const auto writer = log->NewAppender();
+  for (int swaps = 0; swaps < 2; ++swaps) {
+    CHECK(HasCause(user.Run(writer->Append("early")).status(), kCauseAwaitsQuorum));
+    REQUIRE(user.Run(log->Reconfigure("", "")) == absl::OkStatus());
+  }
+  for (const uint64_t node : {2, 3}) {
+    nodes.Start(node);
+    nodes.RunFor(seconds(3));
+    REQUIRE(user.Run(client::Undrain(*user.cluster, NodeId(node), Ignore)).status() ==
+            absl::OkStatus());
+  }
+  nodes.RunFor(seconds(60));
+  CHECK(user.Run(writer->Append("late")).value() == Lsn(0));
+  CHECK(log->QuorumFrom(Lsn(0)) == 2);
 }
 
 TEST_CASE("Identity: old clients reconnect at each stage of the next cluster's start") {

@@ -107,6 +107,10 @@ TEST_CASE("Node: a caller's mistake is an error, and no abort") {
              Catch::Contains("cluster.id"));
   CHECK_THAT(Message(run(Node::Start(cluster.env(1), std::move(malformed), log)).status()),
              Catch::Contains("cluster.id"));
+  server::NodeOptions exposed;
+  exposed.config.network.listen = "n1:7400";
+  CHECK_THAT(Message(run(Node::Start(cluster.env(1), std::move(exposed), log)).status()),
+             Catch::Contains("tls.mode = \"off\""));
   server::NodeClient client(cluster.env(1), {});
   CHECK(absl::IsInvalidArgument(run(client.StatusOf(NodeId(1), Instant::Max())).status()));
   CHECK(absl::IsInvalidArgument(run(client.Introduce(NodeId(1), {}))));

@@ -194,7 +194,7 @@ class Run {
 
   void Compare() {
     const metastore::Directory catalog = *w_.Must(w_.cluster().metastore().ReadDirectory());
-    CHECK(permitted_.MayBe(catalog.access.rules != metastore::FirstRules()));
+    CHECK(permitted_.MayBe(!catalog.access.rules.empty()));
     CHECK(drained_.MayBe(catalog.default_acceptors.size() < CommandWorld::kNodes));
     for (const char* name : {"a", "b"}) {
       CAPTURE(name);

@@ -64,6 +64,7 @@ struct World {
     if (prepare) prepare(nodes);
     nodes.StartAll();
     REQUIRE(nodes.AwaitJoined());
+    if (tls) AdmitAllClients(nodes);
     user = &Join("user", env::PeerKind::kOperator);
     log = user->Run(user->cluster->CreateLog("a", lifecycle::OfKind(kind))).value();
     appender = log->NewAppender();

@@ -158,9 +158,30 @@ TEST_CASE("Config: every key can be set by variable and by flag alone") {
   }
 }
 
+TEST_CASE("Config: without certificates, only loopback is served unless TLS is turned off") {
+  const std::string key = GENERATE("network-listen", "network-http");
+  for (const char* address : {"10.0.0.1:9", "db1:9", "127.example.com:9", "[2001:db8::1]:9"}) {
+    CHECK_THAT(Complaint(kLeast, {}, {{key, address}}),
+               Catch::Contains("tls.dir") && Catch::Contains("tls.mode = \"off\""));
+    CHECK(Load(kLeast, {{"VLOG_TLS_MODE", "off"}}, {{key, address}}).ok());
+    CHECK(Load(kLeast, {{"VLOG_TLS_DIR", "certs"}}, {{key, address}}).ok());
+  }
+  for (const char* address : {"127.0.0.2:9", "localhost:9", "[::1]:9"})
+    CHECK(Load(kLeast, {}, {{key, address}}).ok());
+  // The printed settings give no consent that the operator has not given.
+  CHECK_THAT(Complaint(EffectiveConfigText(*Load(kLeast)), {}, {{key, "10.0.0.1:9"}}),
+             Catch::Contains("not a loopback address"));
+}
+
+TEST_CASE("Config: a refused URL is not printed") {
+  CHECK_THAT(Complaint(kLeast, {{"VLOG_ENGINE_URL", "etcd://root:hunter2@a:2379/vlog"}}),
+             Catch::Contains("must not hold a login") && !Catch::Contains("hunter2"));
+}
+
 TEST_CASE("Config: what is in force can be loaded again, and says where each value came from") {
   std::string file =
       "[node]\nid = 3\n[network]\nlisten = \"0.0.0.0:9\"\nadvertise = \"db3:9\"\n"
+      "[tls]\nmode = \"off\"\n"
       "[[peers]]\nid = 1\naddress = \"db1:9\"\n[[peers]]\nid = 3\naddress = \"db3:9\"\n"
       "[[peers]]\nid = 2\nname = \"two\"\naddress = \"[::1]:9\"\n";
   StatusOr<LoadedConfig> loaded =
@@ -180,8 +201,8 @@ TEST_CASE("Config: what is in force can be loaded again, and says where each val
   CHECK(has_line("name = \"node-3\"", "derived from node.id"));
   CHECK(has_line("write_quorum = 0", "default"));
   CHECK(has_line("record = \"1MiB\"", "default"));
-  CHECK(has_line("address = \"[::1]:9\"", "n.toml:15:11"));
-  CHECK(has_line("name = \"two\"", "n.toml:14:8"));
+  CHECK(has_line("address = \"[::1]:9\"", "n.toml:17:11"));
+  CHECK(has_line("name = \"two\"", "n.toml:16:8"));
   StatusOr<LoadedConfig> again = Load(text);
   REQUIRE(again.ok());
   for (const auto& row : NodeRows()) {
@@ -294,9 +315,10 @@ TEST_CASE("Config: settings that do not go together are refused at their origin"
             "n.toml:6:16: storage.segment_size is \"8MiB\", less than four times"},
            {"[new_logs]\nreplicas = 3\nwrite_quorum = 4\n",
             "n.toml:5:16: new_logs.write_quorum is 4, more than the 3"},
-           {"[network]\nlisten = \"0.0.0.0:1\"\n",
+           {"[network]\nlisten = \"0.0.0.0:1\"\n[tls]\nmode = \"off\"\n",
             "n.toml:4:10: network.listen is 0.0.0.0:1, which others cannot connect to"},
-           {"[network]\nlisten = \"[::]:1\"\n", "which others cannot connect to"},
+           {"[network]\nlisten = \"[::]:1\"\n[tls]\nmode = \"off\"\n",
+            "which others cannot connect to"},
            {"[network]\nlisten = \"127.0.0.1:7480\"\n",
             "default: network.http is the same as network.listen"},
            {"[[peers]]\nid = 2\naddress = \"a:1\"\n[[peers]]\nid = 2\naddress = \"b:1\"\n",

@@ -4,7 +4,8 @@ add_subdirectory(report)
 add_subdirectory(serve)
 vlog_extensible_program(vlog VlogMain
   SOURCES access.cc access_commands.cc append.cc append_run.cc archive.cc archive_commands.cc
-          archive_text.cc restore.cc store_tables.cc time_text.cc backup.cc cert.cc chain.cc
+          archive_text.cc restore.cc restore_permissions.cc
+          store_tables.cc time_text.cc backup.cc cert.cc chain.cc
           chain_text.cc consume.cc consumer_commands.cc consumers.cc handler_process.cc
           check.cc cluster.cc command_line.cc completion.cc control.cc delete.cc engine.cc
           engine_commands.cc exit_code.cc flow.cc flow_commands.cc

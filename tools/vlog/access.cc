@@ -60,9 +60,10 @@ std::string CoveredBy(const std::string& pattern, const Names& names, const std:
   return covered.empty() ? "no " + what + " now" : absl::StrJoin(covered, ", ");
 }
 
-void PrintCovered(Shell& shell, const AccessRule& rule, const AccessView& view) {
+void PrintCovered(Shell& shell, const AccessRule& rule, const AccessView& view,
+                  const std::set<std::string>& clients) {
   if (shell.json()) return;
-  shell.out().Line("clients that are connected: " + CoveredBy(rule.who, view.clients, "client"));
+  shell.out().Line("clients that are connected: " + CoveredBy(rule.who, clients, "client"));
   if (rule.log.empty()) return;
   shell.out().Line("logs: " + CoveredBy(rule.log, view.logs, "log"));
 }
@@ -133,19 +134,12 @@ int Explain(Shell& shell, const AccessArguments& arguments, const AccessView& vi
   return code;
 }
 
-StatusOr<AccessChange> ChangeOf(const AccessArguments& arguments, const AccessView& view) {
+StatusOr<AccessChange> ChangeOf(const AccessArguments& arguments,
+                                const metastore::AccessTable& table) {
   AccessChange change;
   if (arguments.action != "limit") {
     StatusOr<AccessRule> rule = RuleOf(arguments);
     VLOG_RETURN_IF_ERROR(rule);
-    bool there = std::any_of(view.table.rules.begin(), view.table.rules.end(),
-                             [&rule](const AccessRule& each) {
-                               return each.who == rule->who && each.log == rule->log &&
-                                      (each.rights & rule->rights) != 0;
-                             });
-    if (arguments.action == "remove" && !there) {
-      return absl::NotFoundError("there is no such ACL entry; 'vlog access list' shows all");
-    }
     (arguments.action == "allow" ? change.allow : change.remove).push_back(*std::move(rule));
     return change;
   }
@@ -153,7 +147,7 @@ StatusOr<AccessChange> ChangeOf(const AccessArguments& arguments, const AccessVi
   VLOG_RETURN_IF_ERROR(who);
   if (who->ends_with("*"))
     return absl::InvalidArgumentError("a rate limit applies to one client name, without '*'");
-  metastore::AccessRate rate = metastore::RateOf(view.table, *who);
+  metastore::AccessRate rate = metastore::RateOf(table, *who);
   rate.who = *std::move(who);
   for (auto [flag, text, bytes] : {std::tuple("--append", &arguments.append, &rate.append),
                                    std::tuple("--read", &arguments.read, &rate.read)}) {
@@ -164,6 +158,21 @@ StatusOr<AccessChange> ChangeOf(const AccessArguments& arguments, const AccessVi
   }
   change.rates = {rate};
   return change;
+}
+
+// A removal succeeds without such an entry, so the operator must learn if it has had no effect.
+void SayWhatStays(const AccessRule& removed, const metastore::AccessTable& before,
+                  const AccessChange& change) {
+  const metastore::AccessTable after =
+      metastore::Change(before, change, WallTime()).value_or(before);
+  if (after.rules == before.rules) Say("there was no such ACL entry; 'vlog access list' shows all");
+  for (int bit = 0; (removed.rights >> bit) != 0; ++bit) {
+    const auto right = static_cast<rpc::Right>(1 << bit);
+    const AccessRule* rule = metastore::FindRule(after, removed.who, right, removed.log);
+    if ((removed.rights & metastore::Bit(right)) == 0 || rule == nullptr) continue;
+    Say(absl::StrCat(removed.who, " may still ", ToString(right), ", by the ACL entry: ", rule->who,
+                     " ", metastore::RightsText(rule->rights), " ", rule->log));
+  }
 }
 
 }  // namespace
@@ -189,23 +198,24 @@ Task<int> Access(Shell& shell, AccessArguments arguments) {
     if (!revocation.ok()) co_return Fail(revocation.status());
     change->revoke = {revocation->entry};
     holds = revocation->holds;
-  } else {
-    change = ChangeOf(arguments, *view);
   }
-  if (!change.ok()) co_return Fail(change.status());
   metastore::Act act;
   act.when = env.WallNow();
   act.who = env.ProcessName();  // on plain connections; else the node knows better
-  act.what = metastore::ToString(*change);
   act.why = arguments.why;
-  std::vector<AccessRule> rules = change->allow;
-  rules.insert(rules.end(), change->remove.begin(), change->remove.end());
-  std::string done = act.what;
-  Status changed =
-      co_await (*cluster)->metastore().ChangeAccess(*std::move(change), std::move(act));
+  metastore::ClusterMetastore::AccessPlan plan = [&](const metastore::AccessTable& now) {
+    view->table = now;
+    if (arguments.action != "revoke") change = ChangeOf(arguments, now);
+    return change;
+  };
+  Status changed = co_await (*cluster)->metastore().PlanAccess(std::move(plan), std::move(act));
   if (!changed.ok()) co_return Fail(changed);
+  const std::set<std::string> clients = co_await client::AskNodesForClients(*cluster);
+  const std::string done = metastore::ToString(*change);
   shell.Answer(done, JsonObject().Text("done", done));
-  for (const AccessRule& rule : rules) PrintCovered(shell, rule, *view);
+  for (const AccessRule& rule : change->allow) PrintCovered(shell, rule, *view, clients);
+  for (const AccessRule& rule : change->remove) PrintCovered(shell, rule, *view, clients);
+  for (const AccessRule& rule : change->remove) SayWhatStays(rule, view->table, *change);
   if (holds.ok()) co_return kDone;
   shell.out().Flush();
   co_return Fail(holds, "set tls.mode to \"required\" on all nodes");

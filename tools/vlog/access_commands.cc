@@ -14,7 +14,7 @@ void AddAccess(CommandLine& line) {
                "  vlog access list\n"
                "  vlog access allow billing append orders        # append implies read\n"
                "  vlog access allow 'report*' read '*'\n"
-               "  vlog access remove '*' append,trim,reconfigure '*'   # remove the default entry\n"
+               "  vlog access remove billing append orders\n"
                "  vlog access explain billing append orders\n"
                "  vlog access limit billing --append 50MiB/s --read 200MiB/s\n"
                "  vlog access revoke client-billing.crt\n\n"

@@ -169,7 +169,11 @@ Task<int> TurnOff(Shell& shell, SharedLog* log, ArchiveArguments arguments) {
 }
 
 Task<int> Skip(Shell& shell, SharedLog* log) {
-  StatusOr<KeepReply> reply = co_await log->AskKeeper(RequestTo(KeepRequest::What::kSkip));
+  KeepRequest request = RequestTo(KeepRequest::What::kSkip);
+  request.until = KeepingOf(*log).floor;
+  if (const virtuallog::Archive* archive = log->known_chain()->archive())
+    request.table = archive->table;
+  StatusOr<KeepReply> reply = co_await log->AskKeeper(std::move(request));
   if (!reply.ok()) co_return Fail(reply.status());
   (void)co_await log->ReadChain();
   Keeping keeping = KeepingOf(*log);
@@ -256,6 +260,7 @@ Task<int> Purge(Shell& shell, ArchiveArguments arguments) {
   KeepRequest request = RequestTo(KeepRequest::What::kPurge);
   request.archive.store = arguments.store;
   request.table = arguments.table;
+  request.writer = arguments.writer;
   ProgressLine progress(shell.scheduler(), "purged");
   uint64_t deleted = 0;
   for (bool done = false; !done;) {
@@ -286,7 +291,8 @@ Status CheckArchiveArguments(const ArchiveArguments& arguments) {
   bool sets = arguments.every || arguments.local_for || arguments.local_bytes || arguments.history;
   if (((sets || (arguments.force && !arguments.recall)) && action != "on") ||
       ((arguments.discard || arguments.recall) && action != "off") ||
-      (arguments.accept_gaps && action != "repair") || (arguments.from && action != "verify")) {
+      (arguments.accept_gaps && action != "repair") || (arguments.from && action != "verify") ||
+      (!arguments.writer.empty() && !purges)) {
     return absl::InvalidArgumentError("'" + usage + "' does not take that flag");
   }
   if (!purges || arguments.yes) return absl::OkStatus();

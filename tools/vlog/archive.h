@@ -30,6 +30,7 @@ struct ArchiveArguments {
   bool recall = false;
   bool accept_gaps = false;
   bool yes = false;
+  std::string writer;
 };
 Task<int> RunArchiveCommand(Shell& shell, ArchiveArguments arguments);
 // vlog keep.
@@ -40,6 +41,8 @@ struct RestoreArguments {
   bool all = false;
   bool read_only = false;
   std::string writer;  // with `all`: only its tables
+  std::string
+      permissions;  // with `all`: "archived", "current", or "" if the operator has not chosen
 };
 Task<int> Restore(Shell& shell, RestoreArguments arguments);
 

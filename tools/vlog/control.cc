@@ -30,8 +30,9 @@ Task<void> SayWhyShort(virtuallog::SharedLog* log, Lsn trimmed) {
              !repair.empty() && !(hold.ok() && hold->has_value() && (*hold)->cursor <= trimmed)) {
     Say(absl::StrCat("trimmed only up to ", trimmed.value(), ", because ", repair));
   } else if (hold.ok() && hold->has_value()) {
-    Say(absl::StrCat("trimmed only up to ", trimmed.value(), ", the cursor of the consumer '",
-                     (*hold)->consumer, "'; --force trims further"));
+    Say(absl::StrCat(
+        "trimmed only up to ", trimmed.value(), (*hold)->cursor < trimmed ? ", because of" : ",",
+        " the cursor of the consumer '", (*hold)->consumer, "'; --force trims further"));
   } else {
     Say(absl::StrCat("trimmed up to ", trimmed.value(),
                      ", which is the log's tail or the first record that a consumer or state "

@@ -31,6 +31,12 @@ ExitCode Fail(const Status& status, const std::string& next_step);
 // For a read that fails after the command has taken effect. Exit status 1 would deny the effect.
 ExitCode FailAfterChange(const Status& status);
 
+// Makes Fail() name all the permissions that this subcommand needs, if its first read is denied.
+void AdvisePermissionsOf(const std::string& command);
+
+// For commands that only analyze a file: a failed allocation ends the process with kUsage.
+void BlameInputIfOutOfMemory();
+
 }  // namespace vlog::cli
 
 #endif  // VLOG_TOOLS_VLOG_EXIT_CODE_H_

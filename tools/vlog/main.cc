@@ -186,6 +186,7 @@ int Main(int argc, char** argv) {
   }
   if (Status fits = CheckValueLengths(app); !fits.ok()) return Fail(fits);
   line.arguments().command = app.get_subcommands().front()->get_name();
+  AdvisePermissionsOf(line.arguments().command);
   line.arguments().log_named = app.count("--log") > 0;
   TakeCredentials(&line.arguments().credentials);
   Status named = TakeVariables(line);

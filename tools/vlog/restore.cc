@@ -14,7 +14,9 @@
 #include "commands.h"
 #include "consume/catalog.h"
 #include "exit_code.h"
+#include "restore_permissions.h"
 #include "store_tables.h"
+#include "virtuallog/restore_steps.h"
 
 namespace vlog::cli {
 namespace {
@@ -32,51 +34,36 @@ using Births = std::map<std::string, Birth>;
 
 constexpr size_t kRestoresAtOnce = 4;
 
-// From the rules of a new cluster to the saved ones.
-metastore::AccessChange ChangeTo(const metastore::AccessTable& saved) {
-  metastore::AccessChange change{saved.rules, metastore::FirstRules(), saved.rates, saved.revoked};
-  for (metastore::AccessRule& first : change.remove) {
-    for (const metastore::AccessRule& rule : saved.rules) {
-      if (rule.who == first.who && rule.log == first.log)
-        first.rights &= static_cast<metastore::Rights>(~rule.rights);
-    }
-  }
-  std::erase_if(change.remove, [](const metastore::AccessRule& rule) { return rule.rights == 0; });
-  return change;
-}
-
 // A restored log is a new one to the consumers of the original, which it would refuse and not wait
-// for. And each log is archived by itself, so a cursor may be beyond the end of its log.
+// for. And each log is archived by itself, so a cursor may be beyond the end of its log. A cursor
+// that was restored itself is only added to `steps`.
 Task<Status> AdoptConsumer(virtuallog::LogStore* store, virtuallog::ConsumerName name,
-                           const Births* births, bool restored) {
-  std::optional<Birth> original;
-  if (births->contains(name.source)) original = births->at(name.source);
+                           const Births* births, virtuallog::RestoreSteps* steps) {
   StatusOr<virtuallog::SharedLog*> states = co_await store->OpenLog(StateLogOf(name), false);
   VLOG_CO_RETURN_IF_ERROR(states);
   StatusOr<virtuallog::LastState> last = co_await virtuallog::ReadLastState(**states);
   if (!last.ok() || !last->state) co_return last.status();
+  const Lsn cursor = last->state->cursor;
+  const bool stopped = virtuallog::AwaitsSeek(*last->state);
+  if (stopped) steps->cursors[StateLogOf(name)] = cursor;
   StatusOr<virtuallog::SharedLog*> log = co_await store->OpenLog(name.source, /*create=*/false);
-  if (absl::IsNotFound(log.status())) co_return co_await consume::Orphan(*states, *last);
   VLOG_CO_RETURN_IF_ERROR(log);
   StatusOr<Lsn> tail = co_await (*log)->CheckTail();
   VLOG_CO_RETURN_IF_ERROR(tail);
-  const Lsn cursor = last->state->cursor;
-  const SegmentIndex named = last->state->source_born;
-  const bool orphaned = named.value() >= virtuallog::kOrphanedBirth;
+  const Lsn resumes = std::min(cursor, *tail);
+  if (stopped) steps->cursors[StateLogOf(name)] = resumes;
+  const auto original = births->find(name.source);
   const bool matches =
-      original && original->born == SegmentIndex(named.value() % virtuallog::kOrphanedBirth);
-  const bool follows = matches && (restored || orphaned || !original->foreign);
-  const bool bound = named == (*log)->known_chain()->born();
-  if (!follows && !orphaned && (restored || (matches && !bound))) {
+      original != births->end() && original->second.born == last->state->source_born;
+  const bool bound = last->state->source_born == (*log)->known_chain()->born();
+  if (stopped || (bound ? cursor <= *tail : !matches)) co_return absl::OkStatus();
+  if (!bound && original->second.foreign) {
     Say(absl::StrCat("the cursor of the consumer '", name.name,
                      "' may be of another log than the present ", name.source,
-                     ". If it is of this one, run: vlog --log ", name.source, " consumers seek ",
-                     name.name, " ", cursor.value()));
-    if (!restored) co_return absl::OkStatus();
-    co_return co_await consume::Orphan(*states, *last);
+                     ". If it is of this one, run: ", virtuallog::SeekCommand(name, resumes)));
+    co_return absl::OkStatus();
   }
-  if (bound ? cursor <= *tail : !follows) co_return absl::OkStatus();
-  StatusOr<Lsn> moved = co_await consume::Seek(*store, name, std::min(cursor, *tail));
+  StatusOr<Lsn> moved = co_await consume::Seek(*store, name, resumes);
   if (!moved.ok()) co_return Annotate(moved.status(), "consumer '" + name.name + "'");
   Say(absl::StrCat("the consumer '", name.name, "' of ", name.source, " was at ", cursor.value(),
                    " and resumes at ", moved->value()));
@@ -84,20 +71,15 @@ Task<Status> AdoptConsumer(virtuallog::LogStore* store, virtuallog::ConsumerName
 }
 
 Task<Status> AdoptConsumers(virtuallog::LogStore* store, Births births,
-                            std::set<std::string> unchecked) {
+                            virtuallog::RestoreSteps* steps) {
   StatusOr<std::vector<std::string>> logs = co_await store->Logs();
   VLOG_CO_RETURN_IF_ERROR(logs);
   Status done;
   for (const std::string& log : *logs) {
     std::optional<virtuallog::ConsumerName> name = virtuallog::ParseConsumerLog(log);
     if (!name) continue;
-    Status adopted = co_await AdoptConsumer(store, *name, &births, unchecked.contains(log));
+    Status adopted = co_await AdoptConsumer(store, *name, &births, steps);
     if (!absl::IsNotFound(adopted)) done.Update(adopted);
-    if (!adopted.ok() || !births.contains(log)) continue;
-    Say(absl::StrCat("if the consumer '", name->name,
-                     "' starts workflows or appends to other logs, their archives may be older "
-                     "than its cursor. Move it back before you start it: vlog --log ",
-                     name->source, " consumers seek ", name->name, " LSN"));
   }
   co_return done;
 }
@@ -115,27 +97,20 @@ class RestoreRun {
     if (ready.ok() && arguments_.all) ready = co_await ChooseTables(&*tables);
     if (!arguments_.all) chosen_.push_back({{arguments_.request.table}, {}});
     // Before the records, so that they are never open to all clients.
-    bool new_nodes = ready.ok() && !tables->empty() && tables->front().range.url.empty();
-    if (new_nodes && shell_.on_cluster() && !chosen_.empty()) ready = co_await RestorePermissions();
+    if (ready.ok() && shell_.on_cluster()) {
+      // The table of a log that exists may have the newest permissions.
+      const std::vector<StoredTable>& sources = arguments_.all ? *tables : chosen_;
+      ready = co_await RestorePermissions(&shell_.cluster(), service_, arguments_, sources);
+    }
     if (!ready.ok()) co_return FailInStore(ready);
     ProgressLine progress(shell_.scheduler(), "restoring all logs");
-    // Cursors come last, so that each can be checked against its log at once.
-    const size_t cursors =
-        chosen_.end() -
-        std::stable_partition(chosen_.begin(), chosen_.end(), [](const StoredTable& each) {
-          return !virtuallog::ParseConsumerLog(virtuallog::LogOfTable(each.range.name));
-        });
-    size_t first = 0;
     const async::IndexedWork restore = [&](size_t i) {
-      progress.Tell(first + i, chosen_.size());
-      return RestoreOne(chosen_[first + i].range.name);
+      progress.Tell(i, chosen_.size());
+      return RestoreOne(chosen_[i].range.name);
     };
-    co_await async::ForEach(&shell_.scheduler(), chosen_.size() - cursors, kRestoresAtOnce,
-                            restore);
-    first = chosen_.size() - cursors;
-    co_await async::ForEach(&shell_.scheduler(), cursors, kRestoresAtOnce, restore);
+    co_await async::ForEach(&shell_.scheduler(), chosen_.size(), kRestoresAtOnce, restore);
     if (restored_ == 0 && !arguments_.all) co_return Code();
-    Status rewound = co_await AdoptConsumers(&shell_.store(), births_, unchecked_);
+    Status rewound = co_await AdoptConsumers(&shell_.store(), births_, &steps_);
     if (!rewound.ok())
       code_ = Fail(
           Annotate(rewound, "the consumers' cursors were not checked against the restored logs"));
@@ -150,9 +125,9 @@ class RestoreRun {
                "name a table with 'vlog restore STORE TABLE', or choose one cluster's tables with "
                "--all --writer ID");
     }
+    for (const std::string& step : steps_.Sentences(shell_.on_cluster() ? "" : " with this --dir"))
+      Say(step);
     if (restored_ == 0) co_return Code();
-    if (shell_.on_cluster() && !has_permissions_)
-      Say("no permissions or revocations were restored; check 'vlog access list'");
     Say("LSNs from the end of a restored log on are used again: discard saved positions and the "
         "local stores of state machines");
     co_return Code();
@@ -171,10 +146,11 @@ class RestoreRun {
     co_return absl::OkStatus();
   }
 
-  // Only a cursor that is restored and adopted holds retention back.
+  // A cursor holds retention back only if it is of this log, or waits for a seek.
   Task<void> ResumeRetention(std::string name, virtuallog::Retention retention) {
     if (!std::ranges::includes(present_, cursors_[name])) co_return;
     for (const std::string& cursor : cursors_[name]) {
+      if (steps_.cursors.contains(cursor)) continue;
       const auto consumer =
           virtuallog::ParseConsumerLog(cursor).value_or(virtuallog::ConsumerName());
       const consume::ConsumerInfo info = co_await consume::Describe(shell_.store(), consumer);
@@ -228,53 +204,6 @@ class RestoreRun {
     }
   }
 
-  Task<Status> RestorePermissions() {
-    KeepRequest request;
-    request.archive.store = arguments_.request.archive.store;
-    std::vector<StoredTable*> tables;
-    for (StoredTable& table : chosen_) tables.push_back(&table);
-    request.force = true;
-    co_await DescribeTables(&shell_.scheduler(), service_, request, tables);
-    const virtuallog::TableOrigin& newest =
-        std::ranges::max(tables, {}, [](const StoredTable* each) {
-          return each->origin.access_at;
-        })->origin;
-    Status clear;
-    for (const StoredTable& table : chosen_) {
-      bool differs = !table.origin.writer.empty() && table.origin.writer != newest.writer &&
-                     table.origin.access != newest.access;
-      if (differs)
-        clear = absl::InvalidArgumentError(
-            "the archive tables have the permissions of several clusters; choose one with "
-            "--writer");
-      if (!table.range.problem.empty())
-        clear = absl::UnavailableError("the archived permissions cannot be read: " +
-                                       table.range.problem);
-    }
-    Decoder in(newest.access);
-    metastore::AccessTable saved =
-        newest.access.empty() ? metastore::AccessTable() : metastore::GetAccessTable(in);
-    if (!in.done())
-      clear = absl::InvalidArgumentError(
-          "the archived permissions have a newer format; upgrade this program");
-    StatusOr<metastore::Directory> now = co_await shell_.cluster().metastore().ReadDirectory();
-    VLOG_CO_RETURN_IF_ERROR(now);
-    now->access.acts.clear();
-    has_permissions_ = clear.ok() && !newest.access.empty() && saved == now->access;
-    if (clear.ok() && (newest.access.empty() || has_permissions_)) co_return clear;
-    if (!present_.empty() || now->access != metastore::AccessTable()) co_return absl::OkStatus();
-    VLOG_CO_RETURN_IF_ERROR(clear);
-    env::Env& env = shell_.cluster().env();
-    metastore::Act act{env.WallNow(), env.ProcessName(), NodeId(), "restore the permissions", ""};
-    metastore::AccessChange change = ChangeTo(saved);
-    Status changed =
-        co_await shell_.cluster().metastore().ChangeAccess(std::move(change), std::move(act));
-    has_permissions_ = changed.ok();
-    if (changed.ok())
-      Say("restored the permissions and revocations; 'vlog access list' shows them");
-    co_return changed;
-  }
-
   Task<void> RestoreOne(std::string table) {
     KeepRequest request = arguments_.request;
     request.what =
@@ -293,11 +222,10 @@ class RestoreRun {
     for (const ArchivedRange& gap : reply->gaps) saved.missing.push_back({gap.begin, gap.end});
     if (request.log == virtuallog::LogOfTable(table))
       births_[request.log] = {range.born, !reply->origin.writer.empty()};
-    if (const auto consumer = virtuallog::ParseConsumerLog(request.log)) {
-      Status adopted =
-          co_await AdoptConsumer(&shell_.store(), *consumer, &births_, /*restored=*/true);
-      if (!adopted.ok()) unchecked_.insert(request.log);
-    }
+    const StatusOr<virtuallog::HeldLog> log = co_await shell_.store().HoldLog(request.log, nullptr);
+    if (log.ok() && !(*log)->known_chain()->ended() &&
+        (*log)->QuorumFrom(kMaxLsn) < (*log)->IntendedQuorum())
+      steps_.waiting.insert(request.log);
     ++restored_;
     present_.insert(request.log);
     if (whole && !request.more.with_retention && reply->origin.retention.any())
@@ -334,11 +262,10 @@ class RestoreRun {
   const RestoreArguments arguments_;
   std::vector<StoredTable> chosen_;
   Births births_;
-  std::set<std::string> unchecked_;                         // restored cursors
+  virtuallog::RestoreSteps steps_;
   std::set<std::string> present_;                           // logs
   std::map<std::string, std::set<std::string>> cursors_;    // the logs of each log's consumers
   std::map<std::string, virtuallog::Retention> retention_;  // that waits for them
-  bool has_permissions_ = false;
   size_t restored_ = 0;
   size_t refused_ = 0;
   int code_ = kDone;

@@ -150,9 +150,11 @@ ExitCode FormatNode(server::LoadedConfig loaded, const std::string& backup) {
   auto tell = [](const backup::SavedLog& log) {
     std::fprintf(stderr, "vlogd: %s\n", backup::DescribeRanges(log).c_str());
   };
-  IdentityTask formatting = source == nullptr ? server::FormatDataDirectory(*env, request)
-                                              : backup::Restore(env.get(), source, request,
-                                                                config.storage.segment_size, tell);
+  std::vector<std::string> steps;
+  IdentityTask formatting =
+      source == nullptr
+          ? server::FormatDataDirectory(*env, request)
+          : backup::Restore(env.get(), source, request, config.storage.segment_size, tell, &steps);
   StatusOr<server::NodeIdentity> result = Finish(loop, std::move(formatting));
   if (!result.ok()) return Complain(result.status());
   std::string id = server::HexIdText(result->cluster.value());
@@ -161,6 +163,7 @@ ExitCode FormatNode(server::LoadedConfig loaded, const std::string& backup) {
                is_new ? "the new" : "the", id.c_str(),
                is_new ? "; format the other nodes with --cluster-id " : "",
                is_new ? id.c_str() : "");
+  for (const std::string& step : steps) std::fprintf(stderr, "vlogd: %s\n", step.c_str());
   std::printf("%s\n", id.c_str());
   return kGood;
 }

@@ -30,14 +30,14 @@ Status Unreachable(const Status& status) {
   return status.ok() ? status : absl::UnavailableError(Message(status));
 }
 
-// Files and folders get the permissions that the umask allows, so that other tools can read them.
+// Query tools get access through the group. Other users get none, whatever the umask.
 int OpenPath(const std::string& path, int flags) {
   flags |= O_CLOEXEC;
-  return ::open(path.c_str(), flags, 0666);  // lint: allow(determinism-files): never simulated
+  return ::open(path.c_str(), flags, 0660);  // lint: allow(determinism-files): never simulated
 }
 
 bool MakeFolder(const std::string& path) {
-  return ::mkdir(path.c_str(), 0777) == 0;  // lint: allow(determinism-files): never simulated
+  return ::mkdir(path.c_str(), 0770) == 0;  // lint: allow(determinism-files): never simulated
 }
 
 bool Unlink(const std::string& path) {

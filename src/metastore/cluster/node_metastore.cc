@@ -5,6 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "metastore/cluster/routed_metastore.h"
 #include "metastore/engine/engine_metastore.h"
+#include "metastore/paxos/access_plans.h"
 
 namespace vlog::metastore {
 namespace {
@@ -174,6 +175,8 @@ class AttachedMetastore final : public RoutedMetastore {
   Task<Status> Detach() {
     StatusOr<std::shared_ptr<const Directory>> directory = co_await ReadSharedDirectory();
     if (!directory.ok() || (*directory)->engine == EngineId()) co_return directory.status();
+    const Status wanted = CheckEngineAct((*directory)->access, kDetachAct);
+    VLOG_CO_RETURN_IF_ERROR(wanted);
     StatusOr<engine::Root> root = co_await engine::ReadRoot(&engine_.engine());
     bool same = root.ok() && root->id == (*directory)->engine;
     if (same && root->cluster != ClusterId() && root->cluster != cluster_) {

@@ -28,8 +28,9 @@ class RoutedMetastore : public ClusterMetastore {
   Task<Status> ChangeMembers(MemberChange change) override {
     return Cluster().ChangeMembers(std::move(change));
   }
-  Task<Status> ChangeAccess(AccessChange change, Act act) override {
-    return Cluster().ChangeAccess(std::move(change), std::move(act));
+  Task<Status> ChangeAccessIf(AccessChange change, Act act,
+                              std::optional<uint64_t> audit) override {
+    return Cluster().ChangeAccessIf(std::move(change), std::move(act), audit);
   }
   Task<StatusOr<size_t>> Purge(std::map<std::string, Version> logs, SegmentIndex highest) override {
     return Cluster().Purge(std::move(logs), highest);

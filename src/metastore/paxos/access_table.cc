@@ -6,7 +6,9 @@
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/crc64.h"
 #include "env/trust.h"
+#include "metastore/paxos/access_denial.h"
 
 namespace vlog::metastore {
 namespace {
@@ -83,6 +85,12 @@ void AccessTable::Note(Act act) {
   }
 }
 
+uint64_t AuditVersionOf(const AccessTable& table) {
+  std::string encoded;
+  PutAccessTable(&encoded, table);
+  return Crc64(encoded);
+}
+
 bool Covers(std::string_view pattern, std::string_view name) {
   if (pattern.empty() || pattern.back() != '*') return pattern == name;
   pattern.remove_suffix(1);
@@ -106,12 +114,7 @@ Status CheckRight(const AccessTable& table, const env::Certificate& who, Right r
   VLOG_RETURN_IF_ERROR(valid);
   if (who.kind != env::PeerKind::kClient) return absl::OkStatus();
   if (FindRule(table, name, right, log) != nullptr) return absl::OkStatus();
-  std::string command = absl::StrCat("vlog access allow ", who.name, " ", ToString(right));
-  if (log == rpc::kAllLogs) absl::StrAppend(&command, " '*'");
-  if (log != rpc::kAllLogs && log != rpc::kCluster) absl::StrAppend(&command, " ", log);
-  if (right == Right::kRead) command += " (a writer needs append instead of read)";
-  return absl::PermissionDeniedError(
-      name + " has no permission for this; an operator can grant it with: " + command);
+  return absl::PermissionDeniedError(Denial(who, right, log));
 }
 
 AccessRate RateOf(const AccessTable& table, const std::string& who) {
@@ -223,7 +226,7 @@ std::string ToString(const AccessChange& change) {
         absl::StrCat("limit ", rate.who, " append ", rate.append, " B/s read ", rate.read, " B/s"));
   }
   for (const Revoked& revoked : change.revoke) parts.push_back("revoke " + revoked.serial);
-  return absl::StrJoin(parts, "; ");
+  return parts.empty() ? "keep the ACL" : absl::StrJoin(parts, "; ");
 }
 
 void PutAccessTable(std::string* out, const AccessTable& table) {
@@ -256,7 +259,6 @@ void PutAccessTable(std::string* out, const AccessTable& table) {
 
 AccessTable GetAccessTable(Decoder& in) {
   AccessTable table;
-  table.rules.clear();
   auto rules = in.Fixed<uint32_t>();
   for (uint32_t i = 0; i < rules && in.ok(); ++i) {
     AccessRule& rule = table.rules.emplace_back();

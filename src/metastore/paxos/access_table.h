@@ -62,18 +62,22 @@ inline constexpr size_t kMostActs = 200;
 // Of the texts of an act; longer ones are cut.
 inline constexpr size_t kMostActBytes = 200;
 
-// What a cluster has from the start: each client may use each log.
+// What a log catalog without a list stands for: each client may use each log.
 std::vector<AccessRule> FirstRules();
 
 struct AccessTable {
-  std::vector<AccessRule> rules = FirstRules();  // by who and log
-  std::vector<AccessRate> rates = {};            // by who
-  std::vector<Revoked> revoked = {};             // by serial
-  std::vector<Act> acts = {};                    // oldest first
+  std::vector<AccessRule> rules = {};  // by who and log
+  std::vector<AccessRate> rates = {};  // by who
+  std::vector<Revoked> revoked = {};   // by serial
+  std::vector<Act> acts = {};          // oldest first
 
   void Note(Act act);
   friend bool operator==(const AccessTable&, const AccessTable&) = default;
 };
+
+// A checksum of the table. Each change of permissions or members adds an entry to its audit trail,
+// even if it has no other effect, so this is the version of both.
+uint64_t AuditVersionOf(const AccessTable& table);
 
 // Whether `pattern` is `name`, or a beginning of it that ends with '*'.
 bool Covers(std::string_view pattern, std::string_view name);

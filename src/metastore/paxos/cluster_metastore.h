@@ -4,7 +4,9 @@
 #ifndef VLOG_METASTORE_PAXOS_CLUSTER_METASTORE_H_
 #define VLOG_METASTORE_PAXOS_CLUSTER_METASTORE_H_
 
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +21,9 @@ enum class EngineStep {
   kAttach,  // the engine has the chains from now on
   kDetach,  // they move to the nodes
 };
+
+// A change to the whole cluster begins anew so often. Each time, another one has succeeded.
+inline constexpr int kMostAuditRaces = 100;
 
 // Thread rule: as Metastore. Close() is awaited before it is destroyed.
 class ClusterMetastore : public Metastore {
@@ -35,8 +40,18 @@ class ClusterMetastore : public Metastore {
   // are retired. Idempotent. kUnavailable, kUnknown: call again. kFailedPrecondition,
   // kInvalidArgument as Change(): nothing was changed.
   virtual Task<Status> ChangeMembers(MemberChange change) = 0;
-  // The same for who may do what. kUnavailable also while a node in service does not know of that.
-  virtual Task<Status> ChangeAccess(AccessChange change, Act act) = 0;
+  // Changes the permissions by what `plan` makes of the present ones, or returns its error. OK: no
+  // earlier call can take effect any more. Other errors are those of ChangeMembers(). The audit
+  // entry gets its `what` here.
+  using AccessPlan = std::function<StatusOr<AccessChange>(const AccessTable&)>;
+  Task<Status> PlanAccess(AccessPlan plan, Act act);
+  Task<Status> ChangeAccess(AccessChange change, Act act) {
+    return PlanAccess([change = std::move(change)](const AccessTable&) { return change; },
+                      std::move(act));
+  }
+  // One attempt, which is Outdated() unless AuditVersionOf() is `audit`.
+  virtual Task<Status> ChangeAccessIf(AccessChange change, Act act,
+                                      std::optional<uint64_t> audit) = 0;
   // The directory as it is now.
   virtual Task<StatusOr<Directory>> ReadDirectory() = 0;
   // The same without a copy, for whoever asks often.

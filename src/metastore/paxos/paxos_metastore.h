@@ -68,7 +68,7 @@ class PaxosMetastore final : public ClusterMetastore {
   Task<StatusOr<Version>> ChangeAcceptors(std::string log, std::vector<Replica> acceptors,
                                           Version expected) override;
   Task<Status> ChangeMembers(MemberChange change) override;
-  Task<Status> ChangeAccess(AccessChange change, Act act) override;
+  Task<Status> ChangeAccessIf(AccessChange change, Act act, std::optional<uint64_t> audit) override;
   Task<StatusOr<Directory>> ReadDirectory() override;
   Task<StatusOr<std::shared_ptr<const Directory>>> ReadSharedDirectory() override;
   Task<StatusOr<std::vector<NodeId>>> NodesInService() override;
@@ -128,6 +128,8 @@ class PaxosMetastore final : public ClusterMetastore {
     async::Event ended;
   };
   Task<Status> ChangeDirectory(std::function<bool(Directory&)> change, Instant deadline);
+  using DirectoryStep = std::function<StatusOr<Directory>(Directory)>;
+  Task<Status> ChangeAudited(Condition condition, Act act, DirectoryStep step);
   Task<void> WriteChanges();
   Task<Status> WriteTogether(std::vector<std::shared_ptr<DirectoryChange>> changes,
                              Instant deadline);

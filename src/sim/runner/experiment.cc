@@ -4,6 +4,7 @@
 #include <memory>
 #include <set>
 
+#include "client/access.h"
 #include "sim/runner/experiment_run.h"
 #include "sim/runner/swap_rule.h"
 #include "sim/scenario/draw.h"
@@ -22,6 +23,15 @@ constexpr uint64_t kLookEvery = 16;  // steps
 
 bool WaitsForMessage(const TimedEvent& event) {
   return std::holds_alternative<scenario::WhenReaches>(event.when);
+}
+
+// A new cluster grants clients nothing.
+Task<Status> AdmitAllClients(client::Cluster* cluster) {
+  metastore::AccessChange change{metastore::FirstRules()};
+  metastore::Act act;
+  const Status granted = co_await cluster->metastore().ChangeAccess(std::move(change), act);
+  if (granted.ok()) co_await client::AskNodesForClients(cluster);
+  co_return granted;
 }
 
 std::set<uint64_t> FirstNodes(uint64_t count) {
@@ -199,6 +209,9 @@ bool Experiment::SetUpLogs() {
   std::unique_ptr<LabClient> setup = Connect("setup", watched_, "start");
   if (setup == nullptr || !Await(*setup, CreateLogs(setup.get(), &scenario_, all), "start") ||
       !Await(*setup, ExtendIdleLogs(setup.get(), &scenario_, 0), "start"))
+    return false;
+  if (scenario_.certificates != scenario::Certificates::kNone &&
+      !Await(*setup, AdmitAllClients(&setup->cluster()), "start"))
     return false;
   return std::ranges::all_of(workloads_, [this](const auto& workload) {
     const std::string& name = workload->context().run.name;

@@ -66,7 +66,7 @@ server::NodeConfig NodeWorld::ConfigOf(uint64_t node) {
   std::string text = absl::StrCat("[node]\nid = ", runs, "\n[network]\nlisten = \"",
                                   CurrentAddressOf(node).ToString(), "\"\nadvertise = \"",
                                   CurrentAddressOf(runs).ToString(), "\"\nhttp = \"\"\n",
-                                  "[storage]\nsegment_size = \"4MiB\"\n");
+                                  "[storage]\nsegment_size = \"4MiB\"\n[tls]\nmode = \"off\"\n");
   for (uint64_t peer : peers_[node]) {
     absl::StrAppend(&text, "[[peers]]\nid = ", peer, "\naddress = \"",
                     CurrentAddressOf(peer).ToString(), "\"\n");
