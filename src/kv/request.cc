@@ -88,7 +88,11 @@ bool RequestParser::TakeLine(std::string_view* input, size_t limit, std::string_
 
 RequestParser::Found RequestParser::Typed(std::string_view line) {
   if (!SplitLine(line, &words_)) return Fail("unbalanced quotes in request");
-  return words_.empty() ? Found::kNothing : Found::kRequest;
+  if (words_.empty()) return Found::kNothing;
+  // A web page can make a browser send a request whose body has commands.
+  const std::string first = absl::AsciiStrToLower(words_.front());
+  if (first == "post" || first.starts_with("host:")) return Fail("this is not an HTTP server");
+  return Found::kRequest;
 }
 
 void RequestParser::Keep(std::string_view bytes, size_t limit) {

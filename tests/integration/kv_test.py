@@ -6,6 +6,7 @@ SECONDS=N lets the test with faults go on for so long (default 8). What is not i
 redis-benchmark, a client library) is skipped and said.
 """
 
+import functools
 import os
 import random
 import re
@@ -159,6 +160,31 @@ class Kv(fixture.Cluster):
             client.socket.sendall(bad)
             self.assertGreater(int(str(good.ask("INCR", "n"))), 0)
             client.close()
+
+    def test_the_body_of_an_http_request_is_not_run(self) -> None:
+        server = self.alone()
+        good = Client(server.port)
+        self.addCleanup(good.close)
+        good.ask("SET", "order", "lamp")
+        for head in (b"POST / HTTP/1.0", b"PUT / HTTP/1.1\r\nhost:localhost"):
+            web = Client(server.port)
+            self.addCleanup(web.close)
+            web.socket.sendall(head + b"\r\n\r\nDEL order\r\nQUIT\r\n")
+            self.assertIn(b"not an HTTP server", b"".join(iter(functools.partial(web.socket.recv, 999), b"")))
+            self.assertEqual(good.ask("GET", "order"), "lamp")
+
+    def test_wait_counts_only_the_write_quorum_and_scripts_run_under_a_memory_cap(self) -> None:
+        self.assertEqual(Client(self.alone().port).ask("WAIT", 5, 0), 0)
+        self.start(3)
+        server = self.server("first", "--cluster", self.addresses())
+        client = Client(server.port)
+        self.addCleanup(client.close)
+        self.assertEqual(client.ask("SET", "k", "v"), "OK")
+        self.assertEqual([client.ask("WAIT", wanted, 0) for wanted in (-1, 0, 1, 5)], [0, 0, 1, 1])
+        self.assertRaises(Refused, client.ask, "CONFIG", "SET", "min-replicas-to-write", 5)
+        assert server.process is not None
+        resource.prlimit(server.process.pid, resource.RLIMIT_AS, (4 << 30, 4 << 30))
+        self.assertEqual(client.ask("EVAL", "return 1", 0), 1)
 
     def test_a_long_queue_that_moves_is_not_refused(self) -> None:
         """More scripts than are let in at once, with work for several seconds."""

@@ -12,6 +12,7 @@ namespace vlog::kv {
 namespace {
 
 constexpr size_t kArenaAlignment = size_t{1} << 32;
+constexpr uintptr_t kArenaPlaces = 1 << 15;  // in an address space of 47 bits
 constexpr size_t kCommitStep = 1 << 20;
 constexpr size_t kKeptBytes = 8 << 20;
 constexpr int kReserveFlags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
@@ -52,12 +53,18 @@ Arena::Head& Arena::head() const { return *reinterpret_cast<Head*>(base_); }
 Arena::Block& Arena::at(uint32_t offset) const { return *reinterpret_cast<Block*>(base_ + offset); }
 
 Arena::Arena() : committed_(kCommitStep) {
-  void* mapped = mmap(nullptr, kArenaAlignment + kBytes, PROT_NONE, kReserveFlags, -1, 0);
-  if (mapped == MAP_FAILED) throw std::bad_alloc();
-  size_t before = -reinterpret_cast<uintptr_t>(mapped) % kArenaAlignment;
-  base_ = static_cast<char*>(mapped) + before;
-  if (before > 0) munmap(mapped, before);
-  munmap(base_ + kBytes, kArenaAlignment - before);
+  // Reserving enough to align it afterwards would exceed a modest limit on the address space.
+  for (uintptr_t place = 1; base_ == nullptr; ++place) {
+    // NOLINTNEXTLINE(performance-no-int-to-ptr)
+    void* wanted = reinterpret_cast<void*>(place * kArenaAlignment);
+    void* mapped = mmap(wanted, kBytes, PROT_NONE, kReserveFlags, -1, 0);
+    if (mapped == MAP_FAILED || place == kArenaPlaces) throw std::bad_alloc();
+    if (reinterpret_cast<uintptr_t>(mapped) % kArenaAlignment == 0) {
+      base_ = static_cast<char*>(mapped);
+    } else {
+      munmap(mapped, kBytes);
+    }
+  }
   if (mprotect(base_, committed_, PROT_READ | PROT_WRITE) != 0) {
     munmap(base_, kBytes);
     throw std::bad_alloc();

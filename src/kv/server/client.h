@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/ids.h"
 #include "base/time.h"
 #include "kv/command_table.h"
 #include "kv/reply.h"
@@ -34,6 +35,7 @@ struct Client {
   std::string local;
   Instant since;
   Instant active;
+  Lsn joined;  // none of its writes is below
   std::string name;
   std::string library;
   std::string library_version;

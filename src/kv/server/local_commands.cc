@@ -44,12 +44,13 @@ void Role(Session& session, const Words&, Reply& reply) {
   reply.Array(0);
 }
 
-// Each write is in the log before it is answered; on a cluster that is several machines.
+// Each write is on a write quorum before it is answered, and one of those replicas is the master.
 void Wait(Session& session, const Words& words, Reply& reply) {
   std::optional<int64_t> wanted = ParseInteger(words[1]), timeout = ParseInteger(words[2]);
   if (!wanted || !timeout) return reply.Error(kNoInteger);
   if (*timeout < 0) return reply.Error("ERR timeout is negative");
-  reply.Integer(session.shared().options.alone ? 0 : *wanted);
+  const auto quorum = static_cast<int64_t>(session.shared().log->QuorumFrom(session.client.joined));
+  reply.Integer(std::max<int64_t>(0, std::min(*wanted, quorum - 1)));
 }
 
 void Multi(Session& session, const Words&, Reply& reply) {

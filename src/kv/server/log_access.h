@@ -17,10 +17,15 @@ class LogAccess : public std::enable_shared_from_this<LogAccess> {
  public:
   explicit LogAccess(env::Env& env) : env_(env) {}
 
-  void Open(std::unique_ptr<smr::Replica> replica) { replica_ = std::move(replica); }
+  void Open(virtuallog::SharedLog* log, std::unique_ptr<smr::Replica> replica) {
+    log_ = log;
+    replica_ = std::move(replica);
+  }
   void Close() { replica_ = nullptr; }
   // Null while the data are being read.
   smr::Replica* replica() const { return replica_.get(); }
+
+  size_t QuorumFrom(Lsn from) const { return replica_ == nullptr ? 0 : log_->QuorumFrom(from); }
 
   // See Replica::Propose(). kUnavailable: older ones wait, and nothing has moved for too long.
   void Propose(std::string_view record, smr::Done done);
@@ -35,6 +40,7 @@ class LogAccess : public std::enable_shared_from_this<LogAccess> {
   void Told(uint64_t number);
 
   env::Env& env_;
+  virtuallog::SharedLog* log_ = nullptr;
   std::unique_ptr<smr::Replica> replica_;
   std::deque<Waiting> waiting_;
   uint64_t first_ = 0;  // the number of waiting_.front()

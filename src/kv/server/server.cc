@@ -112,7 +112,7 @@ Task<Status> Server::Load(virtuallog::SharedLog* log) {
   VLOG_CO_RETURN_IF_ERROR(upgraded);
   Status seeded = co_await GiveSeed(shared_, replica->get(), log->name());
   VLOG_CO_RETURN_IF_ERROR(seeded);
-  shared_->log->Open(*std::move(replica));
+  shared_->log->Open(log, *std::move(replica));
   co_return absl::OkStatus();
 }
 

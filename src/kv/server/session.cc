@@ -39,6 +39,7 @@ Session::Session(std::shared_ptr<Shared> shared, std::shared_ptr<env::Connection
   client.local = local().ToString();
   client.since = client.active = shared_->env.scheduler().Now();
   client.known = shared_->options.password.empty();
+  if (shared_->log->replica() != nullptr) client.joined = Lsn(shared_->data().position());
 }
 
 env::Address Session::local() const {

@@ -8,8 +8,15 @@ namespace vlog::kv {
 namespace {
 
 // In force as long as the server runs.
-constexpr std::string_view kFixed[] = {"bind",        "databases",  "maxmemory-policy",  "port",
-                                       "requirepass", "maxclients", "proto-max-bulk-len"};
+constexpr std::string_view kFixed[] = {"bind",
+                                       "databases",
+                                       "maxmemory-policy",
+                                       "port",
+                                       "requirepass",
+                                       "maxclients",
+                                       "proto-max-bulk-len",
+                                       "min-replicas-to-write",
+                                       "min-slaves-to-write"};
 
 // As Redis writes them: the classes first, "A" for all.
 std::string OrderedEvents(std::string_view given) {
