@@ -68,6 +68,12 @@ class Input(unittest.TestCase):
         for command in self.readers():
             self.assertIn("than the limit of", self.call(*command, "file", code=2))
 
+    def test_a_small_input_with_a_huge_effect_is_refused(self) -> None:
+        self.assertIn("not enough memory",
+                      self.call("vlog", "report", self.file(b'{"a":[' + b"0," * 100_000_000 + b"0]}"), code=2))
+        self.assertIn("at most", self.call("vlog", "cert", "make", "certs", "--nodes", "4000000000", code=2))
+        self.assertFalse((self.folder / "certs").exists())
+
     def test_utf16_is_named(self) -> None:
         for command in self.readers():
             said = self.call(*command, self.file("[node]\n".encode("utf-16")), code=2)

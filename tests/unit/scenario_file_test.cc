@@ -140,6 +140,9 @@ TEST_CASE("Scenario file: a choice that cannot be made is told") {
     many += "\n";
   }
   CHECK(Error(many) == "a.vlog:6: the 'each' lines produce more than 1000 scenarios in one file");
+  std::string wide = "each a " + std::string(50'000, 'x') + "\n0s ";
+  for (int i = 0; i < 25'000; ++i) wide += "$a";
+  CHECK_THAT(Error(wide), Catch::StartsWith("a.vlog:2: ") && Catch::Contains("1 MiB"));
 }
 
 TEST_CASE("Scenario file: an error names its line and what is allowed") {

@@ -50,6 +50,12 @@ bool HasOperator(const std::vector<std::string>& names) {
 }
 
 Status Make(Shell& shell, const CertArguments& arguments) {
+  constexpr uint64_t kMostNodes = 1000;
+  if (arguments.nodes > kMostNodes) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--nodes is at most ", kMostNodes,
+                     "; for a node with a higher ID, run 'vlog cert client node/ID'"));
+  }
   StatusOr<std::optional<ClusterId>> cluster = ClusterIn(arguments);
   VLOG_RETURN_IF_ERROR(cluster);
   StatusOr<env::CertificateFolder> folder =

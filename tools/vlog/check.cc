@@ -129,6 +129,7 @@ std::string ReportJson(const checker::Report& report) {
 }  // namespace
 
 int Check(Shell& shell, const CheckArguments& arguments) {
+  BlameInputIfOutOfMemory();
   checker::Options options;
   options.allow_data_loss = arguments.allow_data_loss;
   checker::Checker checker(options);

@@ -101,6 +101,7 @@ int DrawExperiment(Shell& shell, const ReportArguments& arguments, const std::st
 }  // namespace
 
 int Report(Shell& shell, const ReportArguments& arguments) {
+  BlameInputIfOutOfMemory();
   std::error_code error;
   if (fs::is_regular_file(arguments.run, error)) {
     StatusOr<std::string> text = report::ReadWholeFile(arguments.run);

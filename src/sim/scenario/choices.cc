@@ -111,11 +111,17 @@ bool Choices::Uses(std::string_view text, std::string_view name) {
   return false;
 }
 
-StatusOr<std::string> Choices::Fill(std::string_view text, const std::vector<Choice>& choices) {
+StatusOr<std::string> Choices::Fill(std::string_view text, const std::vector<Choice>& choices,
+                                    size_t room) {
   std::string filled;
   for (;;) {
     size_t dollar = std::min(text.find('$'), text.size());
     filled += text.substr(0, dollar);
+    if (filled.size() > room) {
+      return absl::InvalidArgumentError(
+          "with the values of its variables, a scenario may have 1 MiB, and all scenarios of a "
+          "file 16 MiB; use shorter or fewer values");
+    }
     if (dollar == text.size()) return filled;
     text.remove_prefix(dollar + 1);
     std::string name(text.substr(0, NameLength(text)));

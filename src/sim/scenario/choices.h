@@ -25,8 +25,10 @@ class Choices {
   size_t count() const;
   // The choices of scenario `index`; those of the last line change fastest.
   std::vector<Choice> At(size_t index) const;
-  // `text` with the value in the place of each `$name`. kInvalidArgument: there is no such name.
-  static StatusOr<std::string> Fill(std::string_view text, const std::vector<Choice>& choices);
+  // `text` with the value in the place of each `$name`. kInvalidArgument: there is no such name, or
+  // the result would exceed `room` bytes.
+  static StatusOr<std::string> Fill(std::string_view text, const std::vector<Choice>& choices,
+                                    size_t room);
   // Whether `$name` stands in `text`.
   static bool Uses(std::string_view text, std::string_view name);
 

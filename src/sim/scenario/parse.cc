@@ -50,12 +50,16 @@ StatusOr<Choices> TakeChoices(std::vector<Line>& lines, size_t* wrong) {
 }
 
 StatusOr<Scenario> ReadScenario(const std::vector<Line>& lines, std::vector<Choice> choices,
-                                const Vocabulary& known, size_t* wrong) {
+                                const Vocabulary& known, size_t room, size_t* wrong) {
+  // Every scenario keeps its values, also those that it does not use.
+  for (const Choice& choice : choices)
+    room -= std::min(room, choice.name.size() + choice.value.size());
   ScenarioReader reader(choices);
   for (const Line& line : lines) {
     *wrong = line.number;
-    StatusOr<std::string> filled = Choices::Fill(line.text, choices);
+    StatusOr<std::string> filled = Choices::Fill(line.text, choices, room);
     VLOG_RETURN_IF_ERROR(filled);
+    room -= filled->size();
     Status read = reader.Read({line.number, *filled});
     if (!read.ok() && *filled != line.text) {
       return absl::InvalidArgumentError(Message(read) + "; the line expands to " + Quoted(*filled));
@@ -108,9 +112,10 @@ StatusOr<std::vector<Scenario>> ParseScenarios(std::string_view text, std::strin
     Status chosen = choices->Set(choice);
     if (!chosen.ok()) return Located(file, 0, chosen);
   }
+  const size_t room = std::min<size_t>(1 << 20, (16 << 20) / choices->count());
   std::vector<Scenario> scenarios;
   for (size_t i = 0; i < choices->count(); ++i) {
-    StatusOr<Scenario> scenario = ReadScenario(*lines, choices->At(i), known, &wrong);
+    StatusOr<Scenario> scenario = ReadScenario(*lines, choices->At(i), known, room, &wrong);
     if (!scenario.ok()) return Located(file, wrong, scenario.status());
     scenarios.push_back(*std::move(scenario));
   }

@@ -2,6 +2,7 @@
 #include "base/crc32c.h"
 #include "base/state_record.h"
 #include "smr/record.h"
+#include "virtuallog/log_table.h"
 #include "vlog/serve/problem.h"
 
 namespace vlog::cli::serve {
@@ -11,12 +12,6 @@ constexpr Duration kVerdictTime = std::chrono::seconds(5);
 constexpr Duration kVerdictWait = std::chrono::seconds(1);
 constexpr Duration kHandleIdle = std::chrono::seconds(30);
 constexpr size_t kManyHandles = 1024;
-
-Task<void> CloseHandle(std::shared_ptr<Handle> handle) {
-  co_await handle->reads.Close();
-  co_await handle->appender->Close();
-  co_await handle->log->Close();
-}
 
 }  // namespace
 
@@ -158,6 +153,16 @@ Task<StatusOr<std::shared_ptr<Handle>>> Handles::Open(std::string name, bool cre
   auto handle = std::make_shared<Handle>(*std::move(log), backend_, budget_);
   handle->used_at = scheduler_.Now();
   co_return open_.emplace(name, std::move(handle))->second;
+}
+
+Task<void> Handles::CloseHandle(std::shared_ptr<Handle> handle) {
+  co_await handle->reads.Close();
+  co_await handle->appender->Close();
+  co_await handle->log->Close();
+  const std::string& name = handle->log->name();
+  virtuallog::LogTable* table = backend_.store->open_logs();
+  if (!open_.contains(name) && !opening_.contains(name) && table->Find(name) == nullptr)
+    table->after_free(name);
 }
 
 void Handles::Tick() {

@@ -87,6 +87,7 @@ class Handles {
     async::Event done;
     Status result;
   };
+  Task<void> CloseHandle(std::shared_ptr<Handle> handle);
   void CloseUnusedSince(Instant then);
 
   const Backend backend_;
