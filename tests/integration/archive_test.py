@@ -260,7 +260,9 @@ class Folder(AnyStore, Rig):
         self.vlog(*where, "--log", "orders", "consume", "start", "--until-tail", "--", "true")
         self.vlog(*where, "backup", "--store", "cold")
         where = self.directory_with(self.store(), "new")
-        self.assertIn("vlog --log orders consumers seek start 1", self.vlog(*where, "restore", "cold", "--all"))
+        for _ in range(2):  # The first restore may have been killed before it said so.
+            self.assertIn("vlog --log orders consumers seek start 1", self.vlog(*where, "restore", "cold", "--all"))
+        self.vlog(*where, "--log", "orders", "consumers", "seek", "start", "1")
         self.assertNotIn("seek", self.vlog(*where, "restore", "cold", "--all"))
 
     def test_a_restored_record_keeps_its_key_and_a_reused_lsn_gets_another(self):
