@@ -189,11 +189,17 @@ Task<Status> Monitor::FailOver(SharedLog* log, SegmentIndex broken, Diagnosis di
   // A failover also tries with the fewest replicas that could seal, which are enough while a Paxos
   // leader has not stepped down.
   const loglets::Needs needs = NeedsOf(*chain).value_or(loglets::Needs());
-  const Status can_seal = CheckCanSeal(needs, needs.to_seal, [this](const loglets::NodeLife& life) {
-    return liveness_({life.node, Incarnation(), life.disk}) == Liveness::kAlive;
-  });
-  VLOG_CO_RETURN_IF_ERROR(can_seal);
+  // A partition silences its nodes at once, but they are suspected up to a keep-alive apart. So the
+  // check is repeated before the seal, which would stop the readers of the replicas that it
+  // reaches.
   ReconfigureRequest request;
+  request.may_seal = [this, needs] {
+    return CheckCanSeal(needs, needs.to_seal, [this](const loglets::NodeLife& life) {
+      return liveness_({life.node, Incarnation(), life.disk}) == Liveness::kAlive;
+    });
+  };
+  const Status can_seal = request.may_seal();
+  VLOG_CO_RETURN_IF_ERROR(can_seal);
   request.reason = "fail-over: " + diagnosis.reason;
   request.fail_overs = NextFailOver(*chain, env_.WallNow());
   request.must_move = diagnosis.works;

@@ -5,6 +5,7 @@
 #ifndef VLOG_VIRTUALLOG_RECONFIGURER_H_
 #define VLOG_VIRTUALLOG_RECONFIGURER_H_
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -37,6 +38,8 @@ struct ReconfigureRequest {
   SharedGate gate = {};
   // Of a failover from a loglet that still works: it must change the leader or the replicas.
   bool must_move = false;
+  // Of a failover: it is asked last, and an error ends the failover before it has sealed anything.
+  std::function<Status()> may_seal = nullptr;
 };
 
 // Thread rule: the context's. The context outlives it. Calls overlap.

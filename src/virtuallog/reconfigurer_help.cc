@@ -157,8 +157,11 @@ Task<StatusOr<bool>> Reconfigurer::FailOver(SegmentIndex broken, ReconfigureRequ
   }
   Segment last = context_.chain()->last();
   if (last.index != broken || last.is_marker()) co_return false;
+  const std::function<Status()> may_seal = request.may_seal;
   StatusOr<Proposal> successor = co_await Propose(std::move(request), last);
   VLOG_CO_RETURN_IF_ERROR(successor);
+  const Status sealable = may_seal ? may_seal() : absl::OkStatus();
+  VLOG_CO_RETURN_IF_ERROR(sealable);
   if (DistanceOf(context_.round_trip()) > Duration(0))
     context_.tasks().Spawn(PrepareBeside(*successor, SegmentIndex(broken.value() + 1)));
   while (context_.chain()->last().index == broken) {
