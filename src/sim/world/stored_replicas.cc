@@ -79,6 +79,11 @@ std::string StoredReplicas::FindUnrepaired(const client::LogView& log,
       // The order loglet tells where the stripes end.
       if (!has_source && group == 0) break;
       if (!has_source || complete.size() >= wanted) continue;
+      // Only the lowest replica widens a part that has lost none, and it may not reach the spares.
+      const auto is_complete = [&complete](NodeId node) { return complete.contains(node); };
+      if (std::ranges::all_of(named, is_complete) &&
+          std::ranges::count(sources, std::ranges::min(named)) == 0)
+        continue;
       return absl::StrCat("part ", group, " of ", segment.kind, " segment ", segment.index.value(),
                           " of the log ", log.name, " (nodes ", client::Listed(named), ") has ",
                           complete.size(), " reachable, complete replicas instead of ", wanted);
