@@ -215,7 +215,7 @@ TEST_CASE("Restore: with read-only keys it fills the nodes, and goes on where it
   CheckHome(world, 2);
 }
 
-TEST_CASE("Restore: no later log gets the birth that a restored cursor names") {
+TEST_CASE("Restore: a restored cursor waits for a seek, whichever log gets its name") {
   // So many steps of the log's own restore precede the cursor's.
   const int steps = GENERATE(0, 1, 2);
   CAPTURE(steps);
