@@ -88,7 +88,8 @@ StatusOr<Root> CheckRoot(const Entry& entry, EngineId id) {
       "process connected");
 }
 
-Task<Status> ChangeRoot(Engine* engine, EngineId id, std::function<Status(Root&)> change) {
+Task<Status> ChangeRoot(Engine* engine, EngineId id, std::function<Status(Root&)> change,
+                        bool always) {
   Status written;
   for (int attempt = 0; attempt < kRootAttempts; ++attempt) {
     StatusOr<Entry> entry = co_await GetRoot(engine);
@@ -97,7 +98,7 @@ Task<Status> ChangeRoot(Engine* engine, EngineId id, std::function<Status(Root&)
     VLOG_CO_RETURN_IF_ERROR(root);
     Root next = *root;
     Status changed = change(next);
-    if (!changed.ok() || next == *root) co_return changed;
+    if (!changed.ok() || (next == *root && !always)) co_return changed;
     written = co_await engine->Commit(RootWrite(next));
     if (!absl::IsAborted(written) && !absl::IsUnknown(written)) co_return written;
   }

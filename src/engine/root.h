@@ -31,8 +31,10 @@ Task<StatusOr<Root>> ReadRoot(Engine* engine);
 // kDataLoss unless `entry` is the root of the engine `id`.
 StatusOr<Root> CheckRoot(const Entry& entry, EngineId id);
 
-// Applies `change` to the newest root until that leaves it as it is, or returns an error.
-Task<Status> ChangeRoot(Engine* engine, EngineId id, std::function<Status(Root&)> change);
+// Applies `change` to the newest root until that leaves it as it is, or returns an error. With
+// `always`, the root is written, and gets a new version, even if it stays as it is.
+Task<Status> ChangeRoot(Engine* engine, EngineId id, std::function<Status(Root&)> change,
+                        bool always = false);
 
 // The error for a fresh read that is older than an earlier one.
 Status WentBack(const std::string& key);

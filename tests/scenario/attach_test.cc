@@ -312,6 +312,26 @@ TEST_CASE_METHOD(Attached, "Attach: logs work after a power loss at each step of
   CHECK(Append(admin, log).value_or(Lsn()) == Lsn(2));
 }
 
+TEST_CASE_METHOD(Attached, "Attach: a detach that was held up does not undo a later attach") {
+  REQUIRE(admin.Run(log->Reconfigure("sequencer", "")).ok());
+  REQUIRE(admin.Run(log->Trim(Lsn(1))).ok());
+  const engine::Transaction* closing = nullptr;
+  server.holds = [&](const engine::Transaction& each) {
+    if (closing == nullptr && !each.puts.empty() && each.puts[0].key == engine::kRootKey)
+      closing = &each;
+    return closing == &each;
+  };
+  Person& other = OnEngine();
+  const Outcome<Status> detached = StartTask(*other.env, client::DetachEngine(other.cluster.get()));
+  REQUIRE(nodes.RunUntil([&] { return closing != nullptr; }));
+  REQUIRE(admin.Run(Attach(&admin)).ok());
+  server.holds = nullptr;
+  REQUIRE(nodes.RunUntil([&] { return detached->has_value(); }));
+  CHECK(absl::IsAborted(**detached));
+  Open(admin, "new");
+  CHECK(server.keys.contains("chains/new"));
+}
+
 TEST_CASE_METHOD(Attached, "Attach: a client's first call can be a deletion") {
   REQUIRE(admin.Run(log->Reconfigure("raft", "")).ok());
   Person& direct = NewPerson();

@@ -138,8 +138,30 @@ class AttachedMetastore final : public RoutedMetastore {
       root.seeds = node_.addresses();
       return free;
     };
-    done = co_await engine::ChangeRoot(&engine_.engine(), id, std::move(claim));
+    // The write also stops a detach that began earlier: see CloseRoot().
+    done = co_await engine::ChangeRoot(&engine_.engine(), id, std::move(claim), /*always=*/true);
     co_return done;
+  }
+
+  // An attach writes its audit entry and then the root. This reads them in the opposite order, and
+  // closes only the root that it has read, so it never follows a later attach that has succeeded.
+  Task<Status> CloseRoot(EngineId id) {
+    Status closed;
+    for (int attempt = 0; attempt < kMoveAttempts; ++attempt) {
+      const StatusOr<engine::Root> seen = co_await engine::ReadRoot(&engine_.engine());
+      VLOG_CO_RETURN_IF_ERROR(seen);
+      StatusOr<std::shared_ptr<const Directory>> directory = co_await ReadSharedDirectory();
+      VLOG_CO_RETURN_IF_ERROR(directory);
+      const Status wanted = CheckEngineAct((*directory)->access, kDetachAct);
+      if (!seen->closed && !wanted.ok()) co_return wanted;
+      std::function<Status(engine::Root&)> close = [version = seen->version](engine::Root& root) {
+        if (std::exchange(root.closed, true) || root.version == version) return absl::OkStatus();
+        return absl::AbortedError("the engine's root key keeps changing; try again");
+      };
+      closed = co_await engine::ChangeRoot(&engine_.engine(), id, std::move(close));
+      if (!absl::IsAborted(closed)) break;
+    }
+    co_return closed;
   }
 
   Task<Status> CheckUnused() {
@@ -177,20 +199,16 @@ class AttachedMetastore final : public RoutedMetastore {
     if (!directory.ok() || (*directory)->engine == EngineId()) co_return directory.status();
     const Status wanted = CheckEngineAct((*directory)->access, kDetachAct);
     VLOG_CO_RETURN_IF_ERROR(wanted);
+    const EngineId id = (*directory)->engine;
     StatusOr<engine::Root> root = co_await engine::ReadRoot(&engine_.engine());
-    bool same = root.ok() && root->id == (*directory)->engine;
+    bool same = root.ok() && root->id == id;
     if (same && root->cluster != ClusterId() && root->cluster != cluster_) {
       // Another cluster has won a race of two attaches, so this one has never used the engine.
-      co_return co_await paxos_->ClearEngine(std::vector<std::string>());
+      co_return co_await paxos_->ClearEngine(id, std::vector<std::string>());
     }
-    engine_.Expect((*directory)->engine);
+    engine_.Expect(id);
     Status done = co_await CheckUnused();
-    VLOG_CO_RETURN_IF_ERROR(done);
-    std::function<Status(engine::Root&)> close = [](engine::Root& next) {
-      next.closed = true;
-      return absl::OkStatus();
-    };
-    done = co_await engine::ChangeRoot(&engine_.engine(), engine_.id(), std::move(close));
+    if (done.ok()) done = co_await CloseRoot(id);
     VLOG_CO_RETURN_IF_ERROR(done);
     StatusOr<std::vector<std::string>> logs = co_await engine_.Names();  // final now
     VLOG_CO_RETURN_IF_ERROR(logs);
@@ -199,7 +217,7 @@ class AttachedMetastore final : public RoutedMetastore {
       done = co_await MoveLog(log);
       VLOG_CO_RETURN_IF_ERROR(done);
     }
-    co_return co_await paxos_->ClearEngine(*std::move(logs));
+    co_return co_await paxos_->ClearEngine(id, *std::move(logs));
   }
 
   const std::unique_ptr<PaxosMetastore> paxos_;

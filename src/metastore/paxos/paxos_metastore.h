@@ -80,7 +80,7 @@ class PaxosMetastore final : public ClusterMetastore {
   // kFailedPrecondition unless the cluster has no logs, or has this engine already.
   Task<Status> SetEngine(EngineId engine);
   // kUnavailable unless the directory has all of `logs`.
-  Task<Status> ClearEngine(std::vector<std::string> logs);
+  Task<Status> ClearEngine(EngineId engine, std::vector<std::string> logs);
   // Continues here a register of which the engine has decided the last version, and who votes on
   // the next. Without `last` it creates an empty one. Idempotent.
   Task<Status> Adopt(std::string log, std::optional<Chosen> last);

@@ -16,6 +16,7 @@ class SimEngine final : public engine::Engine {
     Status sent = engine::CheckSize(transaction);
     if (sent.ok()) sent = co_await CheckRoom(Write::kControl);
     if (sent.ok()) sent = co_await Travel();
+    while (sent.ok() && server_.holds && server_.holds(transaction)) sent = co_await Travel();
     VLOG_CO_RETURN_IF_ERROR(sent);
     if (closed_ || Fails())
       co_return absl::UnavailableError("not connected to the simulated etcd or ZooKeeper");

@@ -23,6 +23,7 @@ struct SimEngineServer {
   std::map<std::string, engine::Entry> keys;
   std::list<engine::Transaction> late;  // sent, and neither applied nor lost yet
   std::multimap<std::string, std::weak_ptr<std::function<void()>>> watches;
+  std::function<bool(const engine::Transaction&)> holds;  // true keeps it from arriving
   bool has_quorum = true;
   bool over_budget = false;     // records are refused
   bool quota_exceeded = false;  // all writes are
