@@ -12,7 +12,11 @@ vlog_program(vlog-cluster-bench
   SOURCES cluster/bare_stream.cc cluster/idle.cc cluster/main.cc cluster/memory.cc
           cluster/opened_cluster.cc cluster/progress.cc cluster/reading.cc cluster/swaps.cc
           cluster/throughput.cc cluster/unread_run.cc cluster/tls.cc cluster/scrub.cc cluster/members.cc
+          cluster/service.cc ${PROJECT_SOURCE_DIR}/docs/examples/service/inventory.cc
   DEPS vlog_bench_rows vlog_member)
+target_include_directories(vlog-cluster-bench PRIVATE ${PROJECT_SOURCE_DIR}/docs/examples/service)
+set_source_files_properties(${PROJECT_SOURCE_DIR}/docs/examples/service/inventory.cc
+                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_dependencies(vlog-cluster-bench vlogd)
 vlog_cold(vlog_bench_rows vlog-cluster-bench)
 vlog_fast_malloc(vlog-cluster-bench)

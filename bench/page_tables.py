@@ -188,6 +188,10 @@ TABLES = {
         *(f"{label} | " + " | ".join(f"<cluster-members:{call} on the leader, {load}:{field}>"
                                      for load in ("1 thread, p50", "64 threads") for call in ("proposals", "reads"))
           for label, field in (("On the leader", "value"), ("On a follower", "reference")))],
+    "service": [
+        AGAINST,
+        against("CPU time of a command", "cluster-service:CPU time of a command, 128 clients", "Four blocking threads"),
+        against("Commands", "cluster-service:commands, 128 clients", "The same")],
     "directory": [
         AGAINST,
         against("One append, coroutine", "latency:one outstanding, 100 B, coroutine", "The baseline"),

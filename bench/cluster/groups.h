@@ -18,6 +18,7 @@ Status RunClusterIdle(const Settings& settings);
 Status RunClusterSwaps(const Settings& settings);
 Status RunClusterTls(const Settings& settings);
 Status RunClusterMembers(const Settings& settings);
+Status RunClusterService(const Settings& settings);
 Status RunClusterScrub(const Settings& settings);
 
 // The part of cluster-tls in which 1,000 clients connect at once.

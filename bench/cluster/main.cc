@@ -28,6 +28,8 @@ const std::vector<Group>& ClusterGroups() {
        4 * kGiB, RunClusterScrub},
       {"cluster-members", "a state machine on three embedded nodes", kGiB, 4 * kGiB,
        RunClusterMembers},
+      {"cluster-service", "the manual's service on Asio, compared with blocking calls", kGiB,
+       4 * kGiB, RunClusterService},
   };
   return groups;
 }

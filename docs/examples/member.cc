@@ -37,6 +37,8 @@ int main(int argc, char** argv) {
 
   Counter counter;
   auto replica = (*member)->OpenReplica("counter", counter);
+  const bool outdated = vlog::HasCause(replica.status(), vlog::kCauseProgramOutdated);
+  if (outdated) return Fail((*member)->Wait());  // upgraded copies still need this node
   if (!replica.ok()) return Fail(replica.status());
   auto count = (*replica)->Propose("started");  // durable on two nodes, applied on all
   if (!count.ok()) return Fail(count.status());

@@ -17,7 +17,7 @@ from ._cluster import ClusterStatus, LogStatus, NodeStatus
 from ._consumer import Consumer, ConsumerInfo, Delivery
 from ._errors import (AlreadyExists, Cancelled, Closed, Conflict, Error, Failed, Gap, InvalidArgument,
                       LibraryNotFound, NotDone, NotFound, OutcomeUnknown, Parked, PermissionDenied,
-                      RequestForgotten, ResultDropped, Superseded, Timeout, Unavailable)
+                      ProgramOutdated, RequestForgotten, ResultDropped, Superseded, Timeout, Unavailable)
 from ._flows import JournalEntry, RunInfo, Workflows
 from ._lease import Lease, LeaseHolder
 from ._log import Log, Record, Writer
@@ -32,7 +32,7 @@ __all__ = [
     "AlreadyExists", "Cancelled", "Closed", "ClusterStatus", "Conflict", "Consumer", "ConsumerInfo", "Delivery",
     "Entry", "Error", "Failed", "Gap", "InvalidArgument", "JournalEntry", "Lease", "LeaseHolder",
     "LibraryNotFound", "Log", "LogStatus", "Machine", "NodeStatus", "NotDone", "NotFound", "Observed",
-    "OutcomeUnknown", "Parked", "Pending", "PermissionDenied", "Proposed", "Record", "Replica",
+    "OutcomeUnknown", "Parked", "Pending", "PermissionDenied", "ProgramOutdated", "Proposed", "Record", "Replica",
     "ReplicaOptions", "ReplicaStatus", "RequestForgotten", "ResultDropped", "Run", "RunInfo", "Segment", "Store",
     "StoredMachine", "Superseded", "SwapResult", "SwapTimes", "TimedMachine", "Timeout", "Unavailable",
     "Workflows", "Writer", "check_machine", "connect", "connect_async", "member", "member_async", "open", "open_async",

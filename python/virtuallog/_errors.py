@@ -37,6 +37,10 @@ class Superseded(NotDone):
     """Another swap came first. Read the chain and decide again."""
 
 
+class ProgramOutdated(NotDone):
+    """The log needs a newer version of the state machine. A member should keep its node running."""
+
+
 class InvalidArgument(NotDone, ValueError):
     """The call is wrong."""
 
@@ -103,7 +107,7 @@ _BY_CODE: dict[int, type[Error]] = {
     1: Closed, UNKNOWN: OutcomeUnknown, INVALID_ARGUMENT: InvalidArgument, DEADLINE_EXCEEDED: Timeout, 5: NotFound,
     6: AlreadyExists, 7: PermissionDenied, 14: Unavailable,
 }
-_BY_CAUSE: dict[int, type[Error]] = {1: RequestForgotten, 2: ResultDropped, 3: Superseded}
+_BY_CAUSE: dict[int, type[Error]] = {1: RequestForgotten, 2: ResultDropped, 3: Superseded, 4: ProgramOutdated}
 
 
 def of_code(code: int, text: str, tail: int | None = None, cause: int = 0) -> Error:

@@ -108,7 +108,7 @@ _FUNCTIONS = """
     queue_new:p queue_fd:ip queue_add:ippl queue_take:zppz queue_free:vp
     cluster_status:pp cluster_add:ppls cluster_drain:ppl cluster_remove:ppli cluster_set_replication:ppsp
     store_open:psp store_connect:psp store_member:ppp store_wait:pp store_close:ppu store_free:vp
-    store_log:ppsu store_list:pp store_delete:pps
+    store_log:ppsu store_list:pp store_delete:pps store_force_delete:pps
     append_many:ppsszl next_many:pplzu begin_tail:pp begin_trim:ppli begin_reconfigure:ppss
     begin_force_reconfigure:ppss swap:ppp chain:pp
     set_retention:ppll lsn_at:ppl set_archive:ppp archive_now:pp

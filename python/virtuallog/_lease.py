@@ -203,7 +203,7 @@ class Lease:
             return False
         try:
             check = self._session.begin(lsn_of, "lease_check", opened.handle)
-            check._wait(None)  # also inside a machine's callback, which the answer does not depend on
+            check._wait(None)  # It has ended already, so this is allowed inside a machine's callback.
             return check.result() >= 0
         except _errors.NotDone:
             return False

@@ -56,9 +56,10 @@ class Store(_Operations):
 
     logs = blocking(logs_async)
 
-    def delete_async(self, name: str) -> Pending[None]:
-        """Deletes a log and its records permanently."""
-        return self._session.begin(nothing, "store_delete", self._handle, _ffi.text(name, "a log's name"))
+    def delete_async(self, name: str, *, force: bool = False) -> Pending[None]:
+        """Deletes a log and its records permanently. The log of a lease that is held needs `force`."""
+        function = "store_force_delete" if force else "store_delete"
+        return self._session.begin(nothing, function, self._handle, _ffi.text(name, "a log's name"))
 
     delete = blocking(delete_async)
 

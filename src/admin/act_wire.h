@@ -60,7 +60,7 @@ struct ActRequest {
   std::string previous_kind;
   std::string previous_params;
   bool unsealed = false;
-  bool force = false;  // of a trim: without regard to consumers
+  bool force = false;  // a trim ignores consumers, and a deletion the holder of a lease
   bool only_plan = false;
   uint32_t fewest_replicas = 0;  // rehome: as virtuallog::RehomeOrder
   bool grow = false;             // the same

@@ -1,10 +1,17 @@
 #include "async/scheduler.h"
 
-#include "async/event.h"
+#include "async/task_group.h"
 
 namespace vlog::async {
 
+Scheduler::Scheduler(boost::asio::any_io_executor executor) : executor_(std::move(executor)) {}
+
 Scheduler::~Scheduler() { DropWaits(); }
+
+TaskGroup& Scheduler::store_calls() {
+  if (store_calls_ == nullptr) store_calls_ = std::make_unique<TaskGroup>(*this);
+  return *store_calls_;
+}
 
 void Scheduler::DropWaits() {
   while (!waits_.empty()) delete &waits_.front();

@@ -10,6 +10,7 @@
 
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/intrusive/list.hpp>
+#include <memory>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -21,6 +22,8 @@
 namespace vlog::async {
 
 using Work = absl::AnyInvocable<void()>;
+
+class TaskGroup;
 
 // A running timer; zero names none.
 using TimerId = uint64_t;
@@ -45,7 +48,7 @@ using WaitList = boost::intrusive::list<Wait, boost::intrusive::base_hook<Hook>,
 
 class Scheduler {
  public:
-  explicit Scheduler(boost::asio::any_io_executor executor) : executor_(std::move(executor)) {}
+  explicit Scheduler(boost::asio::any_io_executor executor);
   Scheduler(const Scheduler&) = delete;
   Scheduler& operator=(const Scheduler&) = delete;
   virtual ~Scheduler();
@@ -69,6 +72,11 @@ class Scheduler {
   void Stop();
   bool stopping() const { return stopping_; }
 
+  // For the cancellable calls on a store (async/cancellation.h), whose Close() joins them.
+  TaskGroup& store_calls();
+  // The cancellable calls that run, in any group.
+  size_t detached_calls = 0;
+
  protected:
   // The timers are not needed any more; those that are started later neither.
   virtual void DropTimers() {}
@@ -83,6 +91,7 @@ class Scheduler {
   boost::asio::any_io_executor executor_;
   internal::WaitList waits_;
   bool stopping_ = false;
+  std::unique_ptr<TaskGroup> store_calls_;
 };
 
 // The other end of a suspended coroutine: gives it its result, once, and resumes it inside the

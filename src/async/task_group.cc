@@ -26,18 +26,24 @@ Task<void> WithFixedSteps(const boost::asio::any_io_executor* executor, Task<voi
 
 }  // namespace
 
-void TaskGroup::Spawn(Task<void> task) {
+void TaskGroup::Spawn(Task<void> task) { Spawn(std::move(task), nullptr); }
+
+void TaskGroup::Spawn(Task<void> task, Work then) {
   ++active_;
-  auto done = [this](std::exception_ptr error) {
+  auto done = [this, then = std::move(then)](std::exception_ptr error) mutable {
     VLOG_CHECK(!error, "no exception leaves a task");
     if (--active_ == 0) idle_.NotifyAll();
+    if (then != nullptr) then();
   };
   task = WithFixedSteps(&scheduler_.executor(), std::move(task));
   boost::asio::co_spawn(scheduler_.executor(), std::move(task), std::move(done));
 }
 
-void SpawnRoot(boost::asio::any_io_executor executor, Task<void> task) {
-  auto done = [](std::exception_ptr error) { VLOG_CHECK(!error, "no exception leaves a task"); };
+void SpawnRoot(boost::asio::any_io_executor executor, Task<void> task, Work then) {
+  auto done = [then = std::move(then)](std::exception_ptr error) mutable {
+    VLOG_CHECK(!error, "no exception leaves a task");
+    if (then != nullptr) then();
+  };
   task = WithFixedSteps(&executor, std::move(task));
   boost::asio::co_spawn(std::move(executor), std::move(task), std::move(done));
 }

@@ -15,9 +15,12 @@ class TaskGroup {
  public:
   explicit TaskGroup(Scheduler& scheduler) : scheduler_(scheduler), idle_(scheduler) {}
   void Spawn(Task<void> task);
+  // `then` runs once the task has left the group, and may destroy the group.
+  void Spawn(Task<void> task, Work then);
   // Returns when no task is active.
   Task<void> Join();
   size_t active() const { return active_; }
+  Scheduler& scheduler() const { return scheduler_; }
 
  private:
   Scheduler& scheduler_;
@@ -27,7 +30,7 @@ class TaskGroup {
 
 // Starts a task that nobody joins, on an executor of its own: the first task of a program or of a
 // loop's thread. An exception that leaves it aborts the process.
-void SpawnRoot(boost::asio::any_io_executor executor, Task<void> task);
+void SpawnRoot(boost::asio::any_io_executor executor, Task<void> task, Work then = nullptr);
 
 }  // namespace vlog::async
 

@@ -17,7 +17,7 @@
 
 namespace vlog {
 
-// Ends the attempts of a blocking call when that call returns. Null for all other callers.
+// Ends the attempts of a blocking or cancellable call when it returns. Null for all other callers.
 class EffectGate;
 using SharedGate = std::shared_ptr<EffectGate>;
 

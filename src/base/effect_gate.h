@@ -26,6 +26,7 @@ class EffectGate {
   // Ends the call. False: a change has begun.
   bool Close() { return (state_.fetch_or(kClosed) & kPassed) == 0; }
   [[nodiscard]] bool passed() const { return (state_ & kPassed) != 0; }
+  [[nodiscard]] bool closed() const { return (state_ & kClosed) != 0; }
 
   Instant retry_until = Instant::Max();
   std::optional<uint64_t> creation_version;  // see OpenOptions::attempts

@@ -43,9 +43,10 @@ enum ErrorCause : uint32_t {
   kCauseUnrepeatable = 128,
   kCauseRequestForgotten = 256,  // see smr::Replica::ProposeOnce(), also for the next one
   kCauseResultDropped = 512,
-  kCauseImpossibleSwap = 1024,  // kUnavailable, but the request itself has to change
-  kCauseSuperseded = 2048,      // see blocking::BlockingLog::Swap()
-  kCauseAwaitsQuorum = 4096,    // kResourceExhausted; see virtuallog/restored_quorum.h
+  kCauseImpossibleSwap = 1024,   // kUnavailable, but the request itself has to change
+  kCauseSuperseded = 2048,       // see blocking::BlockingLog::Swap()
+  kCauseAwaitsQuorum = 4096,     // kResourceExhausted; see virtuallog/restored_quorum.h
+  kCauseProgramOutdated = 8192,  // kFailedPrecondition; see smr::Replica::Enable()
 };
 Status WithCauses(Status status, uint32_t causes);
 uint32_t CausesOf(const Status& status);

@@ -7,7 +7,9 @@
 struct vlog_consumer : vlog::c::OnLoop {
   std::shared_ptr<vlog::consume::HandlerGate> gate;
 };
-struct vlog_lease : vlog::c::OnLoop {};
+struct vlog_lease : vlog::c::OnLoop {
+  std::shared_ptr<vlog::store::LeaseView> view;
+};
 
 namespace vlog::c {
 namespace {
@@ -205,8 +207,10 @@ vlog_op* vlog_lease_open(vlog_store* store, const char* name, uint32_t lease_ms)
     auto make = [loop, op, length](const auto&) {
       return store::OpenLease(loop, op.name, length, op.gate);
     };
-    return BeginTask<HandleId>(store->loop, op, make,
-                               [loop](HandleId id) { return KeptAs<vlog_lease>(loop, id); });
+    return BeginTask<store::OpenedLease>(
+        store->loop, op, make, [loop](const store::OpenedLease& opened) {
+          return KeptAs<vlog_lease>(loop, opened.id, "", opened.view);
+        });
   });
 }
 
@@ -216,17 +220,29 @@ vlog_op* vlog_lease_acquire(vlog_lease* lease, uint32_t wait_ms) {
     auto make = [loop = lease->loop.get(), id = lease->id, wait_ms](const auto& cancel) {
       return store::AcquireLease(loop, id, WaitOf(wait_ms), cancel);
     };
-    return BeginTask<Lsn>(lease->loop, Late::kNever, make, ToOutcome);
+    auto convert = [loop = lease->loop.get(), id = lease->id,
+                    held = lease->view->Token().value_or(kMaxLsn)](Lsn token) {
+      Outcome outcome = ToOutcome(token);
+      if (token == held) return outcome;
+      outcome.undo = [loop, id] {
+        loop->Start<Status>(
+            Late::kNever, [loop, id] { return store::ReturnLease(loop, id); },
+            [](const Status&) {});
+      };
+      return outcome;
+    };
+    return BeginTask<Lsn>(lease->loop, Late::kNever, make, convert);
   });
 }
 
 vlog_op* vlog_lease_check(vlog_lease* lease) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (lease == nullptr) return Missing("lease");
-    auto make = [loop = lease->loop.get(), id = lease->id](const auto&) {
-      return store::CheckLease(loop, id);
-    };
-    return BeginTask<Lsn>(lease->loop, Late::kNever, make, ToOutcome);
+    const StatusOr<Lsn> token = lease->view->Token();
+    VLOG_RETURN_IF_ERROR(token);
+    const auto state = std::make_shared<OpState>();
+    state->Finish(ToOutcome(*token));
+    return NewOp(nullptr, state, /*interrupts=*/false);
   });
 }
 
@@ -257,7 +273,10 @@ vlog_op* vlog_lease_holder(vlog_store* store, const char* name) {
   });
 }
 
-vlog_op* vlog_lease_close(vlog_lease* lease) { return CloseKept(lease, /*at_once=*/true); }
+vlog_op* vlog_lease_close(vlog_lease* lease) {
+  if (lease != nullptr) lease->view->ending = true;
+  return CloseKept(lease, /*at_once=*/true);
+}
 
 void vlog_lease_free(vlog_lease* lease) { FreeKept(lease); }
 

@@ -21,6 +21,7 @@ void Publish(vlog_op& op) {
     if (HasCause(outcome.status(), kCauseRequestForgotten)) result.what = VLOG_REQUEST_FORGOTTEN;
     if (HasCause(outcome.status(), kCauseResultDropped)) result.what = VLOG_RESULT_DROPPED;
     if (HasCause(outcome.status(), kCauseSuperseded)) result.what = VLOG_SUPERSEDED;
+    if (HasCause(outcome.status(), kCauseProgramOutdated)) result.what = VLOG_PROGRAM_OUTDATED;
     return;
   }
   result.lsn = outcome->lsn.value();

@@ -44,6 +44,17 @@ vlog_op* BeginOpen(std::unique_ptr<blocking::StoreHome> home, std::optional<Dura
   return NewOp(std::move(loop), state, /*interrupts=*/true);
 }
 
+vlog_op* BeginDelete(vlog_store* store, const char* name, bool force) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (store == nullptr) return Missing("store");
+    if (name == nullptr) return Missing("name");
+    const Op op = ops::DeleteLog(name);
+    return BeginTask(store->loop, op, [loop = store->loop.get(), op, force] {
+      return loop->DeleteLog(op.name, force, op.gate);
+    });
+  });
+}
+
 vlog_op* BeginClose(vlog_store* store, uint32_t wait_ms, uint64_t thread) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (store == nullptr) return Missing("store");
@@ -217,13 +228,11 @@ vlog_op* vlog_store_list(vlog_store* store) {
 }
 
 vlog_op* vlog_store_delete(vlog_store* store, const char* name) {
-  return Guarded([=]() -> StatusOr<vlog_op*> {
-    if (store == nullptr) return Missing("store");
-    if (name == nullptr) return Missing("name");
-    const Op op = ops::DeleteLog(name);
-    return BeginTask(store->loop, op,
-                     [loop = store->loop.get(), op] { return loop->DeleteLog(op.name, op.gate); });
-  });
+  return BeginDelete(store, name, /*force=*/false);
+}
+
+vlog_op* vlog_store_force_delete(vlog_store* store, const char* name) {
+  return BeginDelete(store, name, /*force=*/true);
 }
 
 }  // extern "C"

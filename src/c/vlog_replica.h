@@ -109,6 +109,8 @@ enum {
   VLOG_REQUEST_FORGOTTEN = 1, /* VLOG_UNKNOWN: the session has ended, or applied a higher number */
   VLOG_RESULT_DROPPED = 2 /* VLOG_ALREADY_EXISTS: applied, but the result was too large to keep */
 };
+/* In `what` of a replica's VLOG_FAILED_PRECONDITION: its log needs a newer `known_version`. */
+enum { VLOG_PROGRAM_OUTDATED = 4 };
 
 /* As vlog::testing::CheckMachine(), on the calling thread. `create` gets machine->context and
  * returns the context of a new, empty machine; only the first and the latest are in use.

@@ -76,7 +76,9 @@ int vlog_store_in_callback(const vlog_store* store);
 vlog_op* vlog_store_log(vlog_store* store, const char* name, uint32_t flags);
 /* Result: count, sizes and data, the names. */
 vlog_op* vlog_store_list(vlog_store* store);
+/* VLOG_FAILED_PRECONDITION: it is the log of a lease that is held, which only force deletes. */
 vlog_op* vlog_store_delete(vlog_store* store, const char* name);
+vlog_op* vlog_store_force_delete(vlog_store* store, const char* name);
 
 /* ---- Logs ----------------------------------------------------------------------------- */
 
@@ -190,7 +192,7 @@ vlog_op* vlog_consumer_delete(vlog_log* log, const char* name);
 vlog_op* vlog_lease_open(vlog_store* store, const char* name, uint32_t lease_ms);
 /* Result: lsn, the fencing token. VLOG_DEADLINE_EXCEEDED: another process still holds it. */
 vlog_op* vlog_lease_acquire(vlog_lease* lease, uint32_t wait_ms);
-/* The same result, without the network. VLOG_ABORTED: it is not held. */
+/* The same result. The operation has ended when the call returns. VLOG_ABORTED: it is not held. */
 vlog_op* vlog_lease_check(vlog_lease* lease);
 /* Closing the store then makes that check fail, and waits for the lease as for a handler. */
 vlog_op* vlog_lease_pin(vlog_lease* lease);

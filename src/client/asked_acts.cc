@@ -148,6 +148,7 @@ Task<Status> AskedActs::Delete(std::string log, virtuallog::DeleteOrder order) {
   ActCall call = CallOf(server::kReconfigureMethod, std::move(log), What::kDelete);
   call.request.reason = std::move(order.reason);
   call.request.unsealed = order.unsealed;
+  call.request.force = order.force;
   call.request.born = order.born;
   call.request.condition.gate = std::move(order.gate);
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));

@@ -8,6 +8,7 @@
 #include "client/operations.h"
 #include "client/swap.h"
 #include "consensus/quorum.h"
+#include "virtuallog/store_calls.h"
 
 namespace vlog::client {
 namespace {
@@ -72,6 +73,7 @@ ClusterStatus::Log SummaryOfLog(const ClusterView& view, const LogView& log) {
 }  // namespace
 
 Task<StatusOr<ClusterStatus>> ReadClusterStatus(virtuallog::LogStore* cluster) {
+  VLOG_CO_CANCELLABLE(DetachRead(*cluster, ReadClusterStatus(cluster)));
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
   LookOptions options;
@@ -97,6 +99,9 @@ Task<StatusOr<Notes>> AddNode(virtuallog::LogStore* cluster, uint64_t node, std:
 
 Task<StatusOr<Notes>> AttemptToAdd(virtuallog::LogStore* cluster, SharedGate gate, uint64_t node,
                                    std::string address) {
+  VLOG_CO_CANCELLABLE(DetachChange(*cluster, [&](SharedGate own) {
+    return AttemptToAdd(cluster, std::move(own), node, std::move(address));
+  }));
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
   if (!address.empty()) {
@@ -122,6 +127,8 @@ Task<StatusOr<Notes>> DrainNode(virtuallog::LogStore* cluster, uint64_t node) {
 
 Task<StatusOr<Notes>> AttemptToDrain(virtuallog::LogStore* cluster, SharedGate gate,
                                      uint64_t node) {
+  VLOG_CO_CANCELLABLE(DetachChange(
+      *cluster, [&](SharedGate own) { return AttemptToDrain(cluster, std::move(own), node); }));
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
   OperationSteps steps(*nodes);
@@ -135,6 +142,9 @@ Task<StatusOr<Notes>> RemoveNode(virtuallog::LogStore* cluster, uint64_t node,
 
 Task<StatusOr<Notes>> AttemptToRemove(virtuallog::LogStore* cluster, SharedGate gate, uint64_t node,
                                       bool allow_fewer_copies) {
+  VLOG_CO_CANCELLABLE(DetachChange(*cluster, [&](SharedGate own) {
+    return AttemptToRemove(cluster, std::move(own), node, allow_fewer_copies);
+  }));
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
   OperationSteps steps(*nodes);
@@ -149,6 +159,9 @@ Task<StatusOr<Notes>> SetReplication(virtuallog::LogStore* cluster, std::string 
 
 Task<StatusOr<Notes>> AttemptToSetReplication(virtuallog::LogStore* cluster, SharedGate gate,
                                               std::string log, Replication replication) {
+  VLOG_CO_CANCELLABLE(DetachChange(*cluster, [&](SharedGate own) {
+    return AttemptToSetReplication(cluster, std::move(own), std::move(log), std::move(replication));
+  }));
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
   SwapOptions options{.leader = replication.leader,

@@ -3,6 +3,7 @@
 #include "client/following_metastore.h"
 #include "loglets/engine/engine_kind.h"
 #include "metastore/engine/engine_metastore.h"
+#include "virtuallog/store_calls.h"
 
 namespace vlog::client {
 
@@ -24,6 +25,7 @@ Task<Status> Cluster::FindEngine() {
 
 Task<Status> Cluster::AwaitNodes() {
   if (nodes_ != nullptr) co_return absl::OkStatus();
+  VLOG_CO_CANCELLABLE(DetachRead(*this, AwaitNodes()));
   if (std::exchange(found_nodes_, std::nullopt)) {
     Status found = co_await FindAttached();
     found_nodes_ = found;

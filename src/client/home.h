@@ -33,6 +33,8 @@ class ClusterHome final : public blocking::StoreHome {
   }
   // REQUIRES: Open() was OK.
   Cluster& cluster() { return *cluster_; }
+  // The same, for a caller that has no further use for this home.
+  std::unique_ptr<Cluster> TakeCluster() { return std::move(cluster_); }
 
  private:
   const std::string nodes_;

@@ -11,6 +11,7 @@
 #include "consume/lease.h"
 #include "consume/lease_holder.h"
 #include "virtuallog/log_table.h"
+#include "virtuallog/store_calls.h"
 
 namespace vlog::consume {
 namespace {
@@ -110,6 +111,28 @@ Task<StatusOr<bool>> WriteState(SharedLog* log, LastState last, SharedGate gate 
   co_return true;
 }
 
+Task<StatusOr<SharedLog*>> PinStateLog(LogStore* store, SharedLog* source, ConsumerOptions options,
+                                       SharedGate gate) {
+  const StatusOr<HeldLog> held = co_await HoldStateLog(store, source, std::move(options), gate);
+  VLOG_CO_RETURN_IF_ERROR(held);
+  co_return co_await store->OpenLog((*held)->name(), /*create=*/false);
+}
+
+Task<StatusOr<ConsumerInfo>> WithStatus(Task<ConsumerInfo> info) {
+  co_return co_await std::move(info);
+}
+
+// A cancellation becomes the consumer's problem.
+Task<ConsumerInfo> DetachInfo(env::Env* env, ConsumerName name, Task<ConsumerInfo> task) {
+  Task<StatusOr<ConsumerInfo>> call =
+      async::Detach(&env->scheduler().store_calls(), WithStatus(std::move(task)));
+  const StatusOr<ConsumerInfo> found = co_await std::move(call);
+  ConsumerInfo none;
+  none.name = std::move(name);
+  none.problem = found.status();
+  co_return found.value_or(std::move(none));
+}
+
 }  // namespace
 
 std::string ConsumersJson(const std::vector<ConsumerInfo>& consumers) {
@@ -146,10 +169,11 @@ Task<StatusOr<std::unique_ptr<Consumer>>> Consumer::Open(LogStore& store, std::s
 
 Task<StatusOr<SharedLog*>> OpenOrCreate(LogStore& store, SharedLog* source,
                                         ConsumerOptions options) {
-  const std::string name = StateLogOf(ConsumerName{source->name(), options.name});
-  const StatusOr<HeldLog> held = co_await HoldStateLog(&store, source, std::move(options), nullptr);
-  VLOG_CO_RETURN_IF_ERROR(held);
-  co_return co_await store.OpenLog(name, /*create=*/false);
+  auto pin = [&](SharedGate gate) {
+    return PinStateLog(&store, source, std::move(options), std::move(gate));
+  };
+  VLOG_CO_CANCELLABLE(DetachChange(store, pin));
+  co_return co_await pin(nullptr);
 }
 
 Task<StatusOr<HeldLog>> HoldStateLog(LogStore* store, SharedLog* source, ConsumerOptions options,
@@ -192,6 +216,7 @@ Task<StatusOr<HeldLog>> HoldStateLog(LogStore* store, SharedLog* source, Consume
 }
 
 Task<ConsumerInfo> Inspect(ConsumerName name, SharedLog* state_log, StatusOr<SharedLog*> source) {
+  VLOG_CO_CANCELLABLE(DetachInfo(&state_log->env(), name, Inspect(name, state_log, source)));
   ConsumerInfo info;
   info.name = std::move(name);
   // Before the cursor, because a trim may follow a cursor that moves meanwhile.
@@ -228,6 +253,7 @@ Task<ConsumerInfo> Inspect(ConsumerName name, SharedLog* state_log, StatusOr<Sha
 }
 
 Task<ConsumerInfo> Describe(LogStore& store, ConsumerName name) {
+  VLOG_CO_CANCELLABLE(DetachInfo(&store.env(), name, Describe(store, name)));
   const StatusOr<HeldLog> state_log = co_await store.HoldLog(StateLogOf(name), nullptr);
   const StatusOr<HeldLog> held = co_await store.HoldLog(name.source, nullptr);
   const StatusOr<SharedLog*> source = held.ok() ? StatusOr<SharedLog*>(held->get()) : held.status();
@@ -239,6 +265,7 @@ Task<ConsumerInfo> Describe(LogStore& store, ConsumerName name) {
 }
 
 Task<StatusOr<std::vector<ConsumerInfo>>> ListConsumers(LogStore& store, std::string log) {
+  VLOG_CO_CANCELLABLE(DetachRead(store, ListConsumers(store, std::move(log))));
   StatusOr<std::vector<std::string>> logs = co_await store.Logs();
   VLOG_CO_RETURN_IF_ERROR(logs);
   std::vector<ConsumerInfo> all;
@@ -256,6 +283,9 @@ Task<StatusOr<Lsn>> Seek(LogStore& store, ConsumerName name, Lsn to) {
 }
 
 Task<StatusOr<Lsn>> AttemptToSeek(LogStore* store, ConsumerName name, Lsn to, SharedGate gate) {
+  VLOG_CO_CANCELLABLE(DetachChange(*store, [&](SharedGate own) {
+    return AttemptToSeek(store, std::move(name), to, std::move(own));
+  }));
   Status valid = CheckName(name);
   VLOG_CO_RETURN_IF_ERROR(valid);
   const StatusOr<HeldLog> source = co_await store->HoldLog(name.source, nullptr);
@@ -292,6 +322,7 @@ Task<StatusOr<Lsn>> AttemptToSeek(LogStore* store, ConsumerName name, Lsn to, Sh
 }
 
 Task<Status> TrimOldStates(SharedLog& log) {
+  VLOG_CO_CANCELLABLE(async::Detach(&log.tasks(), TrimOldStates(log), async::CancelledInDoubt));
   StatusOr<LastState> first = co_await virtuallog::ReadLastState(log);
   if (!first.ok() || !first->state) co_return first.status();
   if (first->state->holder_id != 0) {
@@ -316,6 +347,9 @@ Task<Status> DeleteConsumer(LogStore& store, ConsumerName name) {
 }
 
 Task<Status> AttemptToDelete(LogStore* store, ConsumerName name, SharedGate gate) {
+  VLOG_CO_CANCELLABLE(DetachChange(*store, [&](SharedGate own) {
+    return AttemptToDelete(store, std::move(name), std::move(own));
+  }));
   Status valid = CheckName(name);
   VLOG_CO_RETURN_IF_ERROR(valid);
   StatusOr<LastState> last = co_await ReadIfThere(store, StateLogOf(name));

@@ -59,11 +59,12 @@ class Consumer {
                                                         std::string log, ConsumerOptions options);
   virtual ~Consumer() = default;
 
-  // Waits for the lease, a backoff and records. kDeadlineExceeded: nothing yet; call again. Other
-  // errors are final, and say what to do.
+  // Waits for the lease, a backoff and records. kDeadlineExceeded: nothing yet; call again. A
+  // cancelled call has consumed nothing. Other errors are final, and say what to do.
   virtual Task<StatusOr<Delivery>> Next(Instant deadline) = 0;
   // Moves the cursor past the delivery, together with its outputs. kAborted: perhaps it did not, as
-  // when the lease was lost or the outputs were too large; go on with Next().
+  // when the lease was lost or the outputs were too large; go on with Next(), as after the
+  // kUnknown of a cancelled call.
   virtual Task<Status> Ack(std::vector<std::string> outputs) = 0;
   // Counts a failed try. The records are delivered again, one by one. kAborted as above.
   virtual Task<Status> Fail(std::string error) = 0;

@@ -4,7 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/batch.h"
-#include "consume/consumer.h"
+#include "consume/log_consumer.h"
+#include "virtuallog/store_calls.h"
 
 namespace vlog::consume {
 
@@ -36,6 +37,9 @@ std::string Delivery::Key(size_t index) const {
 Task<StatusOr<std::unique_ptr<Consumer>>> AttemptToOpen(virtuallog::LogStore* store,
                                                         std::string log, ConsumerOptions options,
                                                         SharedGate gate) {
+  VLOG_CO_CANCELLABLE(DetachChange(*store, [&](SharedGate own) {
+    return AttemptToOpen(store, std::move(log), std::move(options), std::move(own));
+  }));
   const StatusOr<virtuallog::HeldLog> source = co_await store->HoldLog(std::move(log), nullptr);
   VLOG_CO_RETURN_IF_ERROR(source);
   StatusOr<Lsn> tail = co_await (*source)->CheckTail();
@@ -44,7 +48,7 @@ Task<StatusOr<std::unique_ptr<Consumer>>> AttemptToOpen(virtuallog::LogStore* st
       co_await HoldStateLog(store, source->get(), options, gate);
   VLOG_CO_RETURN_IF_ERROR(state_log);
   Lsn end = options.until_tail ? *tail : kMaxLsn;
-  co_return NewConsumer(*store, *source, *state_log, std::move(options), end);
+  co_return std::make_unique<LogConsumer>(*store, *source, *state_log, std::move(options), end);
 }
 
 }  // namespace vlog::consume

@@ -10,11 +10,6 @@
 
 namespace vlog::consume {
 
-// Delivers the records of `source` below `end`.
-std::unique_ptr<Consumer> NewConsumer(virtuallog::LogStore& store,
-                                      const virtuallog::HeldLog& source,
-                                      const virtuallog::HeldLog& state_log, ConsumerOptions options,
-                                      Lsn end);
 // Checks and prepares the state that a new holder has read.
 Status AdoptState(virtuallog::ConsumerState& state, const ConsumerOptions& options,
                   const virtuallog::SharedLog& source);

@@ -5,6 +5,7 @@
 #include "consume/retryable.h"
 #include "virtuallog/log_table.h"
 #include "virtuallog/state_upkeep.h"
+#include "virtuallog/store_calls.h"
 
 namespace vlog::consume {
 namespace {
@@ -22,6 +23,10 @@ constexpr Duration kYield = std::chrono::milliseconds(200);
 constexpr Duration kReleaseTimeout = std::chrono::seconds(2);
 // An acquisition waits so long for a trim that it has started, because its process may exit soon.
 constexpr Duration kTrimWait = std::chrono::seconds(1);
+
+// Of a lease's length, how much its holder counts, and after how much it renews.
+Duration CountedPart(Duration length) { return length / 5 * 4; }
+Duration RenewalPart(Duration length) { return length / 5; }
 
 Status Lost() {
   return absl::AbortedError(
@@ -49,6 +54,8 @@ Status CheckLease(Duration length) {
 
 Task<StatusOr<std::unique_ptr<Lease>>> Lease::Open(virtuallog::LogStore& store, std::string name,
                                                    Duration length, SharedGate gate) {
+  VLOG_CO_CANCELLABLE(DetachChange(
+      store, [&](SharedGate own) { return Open(store, std::move(name), length, std::move(own)); }));
   Status valid = CheckLease(length);
   VLOG_CO_RETURN_IF_ERROR(valid);
   const StatusOr<virtuallog::HeldLog> log =
@@ -72,33 +79,65 @@ Lease::Lease(virtuallog::LogStore& store, const virtuallog::HeldLog& log, Durati
   tasks_.Spawn(Renew());
 }
 
-bool Lease::held() const { return owned_ && !closing_ && log_.env().NowWithSleep() < held_until_; }
-
-Task<Status> Lease::Acquire(Instant deadline) {
-  if (std::exchange(acquiring_, true)) {
-    co_return absl::InvalidArgumentError("another call is acquiring this lease already");
-  }
-  Status result;
-  env::Retry retry(log_.env(), &stop_);
-  while (!held()) {
-    Instant until = std::min(deadline, scheduler().Now() + kLeasePiece);
-    result = LeaseClosed();
-    if (!closing_) result = co_await TryAcquire(until);
-    if (result.ok()) continue;
-    if (!IsRetryable(result)) break;
-    result = absl::DeadlineExceededError("the lease '" + log_.name() +
-                                         "' was not acquired in time: " + Message(result));
-    if (scheduler().Now() >= deadline) break;
-    if (scheduler().Now() < until && !closing_) (void)co_await retry.Pause(deadline);
-  }
-  acquiring_ = false;
-  changed_.NotifyAll();
-  co_return held() ? absl::OkStatus() : result;
+Instant Lease::HeldUntil() const {
+  return owned_ && wanted_ && !releasing_ && !closing_ ? held_until_ : Instant();
 }
 
+bool Lease::held() const { return log_.env().NowWithSleep() < HeldUntil(); }
+
+Task<Status> Lease::Acquire(Instant deadline) {
+  if (closing_) co_return LeaseClosed();
+  if (acquiring_)
+    co_return absl::InvalidArgumentError("another call is acquiring this lease already");
+  acquiring_ = wanted_ = true;
+  deadline_ = deadline;
+  if (!held() && !std::exchange(pursuing_, true)) {
+    pursued_since_ = scheduler().Now();
+    outcome_ = absl::UnavailableError("its log does not answer");
+    tasks_.Spawn(Pursue());
+  }
+  const Instant limit = std::max(deadline, pursued_since_ + kLeastWait);
+  Status waited;
+  while (waited.ok() && pursuing_ && wanted_ && !closing_)
+    waited = co_await async::WaitOrCancel(&changed_, limit);
+  const bool acquired = held();
+  if (!acquired) GiveUp();
+  acquiring_ = false;
+  Publish();
+  if (closing_) changed_.NotifyAll();
+  if (acquired) co_return absl::OkStatus();
+  if (closing_) co_return LeaseClosed();
+  if (absl::IsCancelled(waited)) co_return waited;
+  if (!IsRetryable(outcome_)) co_return outcome_;
+  co_return absl::DeadlineExceededError("the lease '" + log_.name() +
+                                        "' was not acquired in time: " + Message(outcome_));
+}
+
+void Lease::GiveUp() {
+  if (!acquiring_ || held()) return;
+  wanted_ = false;
+  changed_.NotifyAll();
+}
+
+Task<void> Lease::Pursue() {
+  env::Retry retry(log_.env(), &stop_);
+  while (wanted_ && !closing_ && !held()) {
+    const Instant until = std::min(deadline_, scheduler().Now() + kLeasePiece);
+    const Status tried = co_await TryAcquire(until);
+    if (tried.ok()) continue;
+    if (!absl::IsDeadlineExceeded(tried)) outcome_ = tried;
+    if (!IsRetryable(tried) || scheduler().Now() >= deadline_) break;
+    if (scheduler().Now() < until && !closing_) (void)co_await retry.Pause(deadline_);
+  }
+  pursuing_ = false;
+  changed_.NotifyAll();
+}
+
+// OK: it has made progress, so the next attempt follows at once.
 Task<Status> Lease::TryAcquire(Instant deadline) {
   // Its time has run out, but a renewal may still succeed.
-  if (writing_) co_return co_await changed_.Wait(deadline);
+  if (writing_ || releasing_)
+    co_return co_await changed_.Wait(std::max(deadline, pursued_since_ + kLeastWait));
   if (owned_) co_return co_await Write();
   if (scheduler().Now() < yield_until_) co_return Lost();
 
@@ -116,7 +155,7 @@ Task<Status> Lease::TryAcquire(Instant deadline) {
   bool free = state_.holder_id == 0 || state_.holder_id == id_ || dead;
   virtuallog::StateUpkeep::Age age;
   if (!free) age = co_await log_.state_upkeep().AgeOf(last->at, last->id);
-  if (closing_) co_return LeaseClosed();
+  if (closing_ || !wanted_) co_return absl::OkStatus();
   if (!free && age.at_least < state_.lease) {
     const Instant ends = scheduler().Now() + (state_.lease - age.at_least);
     std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(tail_);
@@ -133,10 +172,12 @@ Task<Status> Lease::TryAcquire(Instant deadline) {
   state_.lock_id = store_.lock_id();
   state_.lease = length_;
   Lsn token = tail_;
+  if (published_token_ != nullptr) *published_token_ = token;
   Status written = co_await Write();
   VLOG_CO_RETURN_IF_ERROR(written);
   token_ = token;
-  co_await log_.state_upkeep().AwaitTrim(scheduler().Now() + std::min(kTrimWait, length_ / 3));
+  co_await log_.state_upkeep().AwaitTrim(scheduler().Now() +
+                                         std::min(kTrimWait, RenewalPart(length_)));
   co_return written;
 }
 
@@ -152,13 +193,18 @@ Task<Status> Lease::Commit() {
 Task<Status> Lease::Write() {
   writing_ = true;
   wrote_at_ = scheduler().Now();
-  Instant until = log_.env().NowWithSleep() + length_;
+  Instant until = log_.env().NowWithSleep() + CountedPart(length_);
   state_.written = log_.env().WallNow();
   std::vector<std::string> record;
   const size_t bytes = record.emplace_back(virtuallog::EncodeState(state_)).size();
   StatusOr<Lsn> lsn = co_await writer_.AppendAt(tail_, std::move(record), Instant::Max());
   writing_ = false;
   if (lsn.ok()) held_until_ = until;
+  if (lsn.ok() && log_.env().NowWithSleep() >= until) {
+    outcome_ = absl::UnavailableError(
+        "a write takes more than four fifths of its length; check the disks, or use a longer "
+        "lease");
+  }
   SetOwned(lsn.ok());
   changed_.NotifyAll();
   if (virtuallog::TailOfConflict(lsn.status())) yield_until_ = scheduler().Now() + kYield;
@@ -172,9 +218,11 @@ Task<void> Lease::Renew() {
   env::Retry retry(log_.env(), &stop_);
   while (!closing_ && !scheduler().stopping()) {
     Instant now = scheduler().Now();
-    Instant due = wrote_at_ + length_ / 3;
-    if (!owned_ || writing_) {
+    Instant due = wrote_at_ + RenewalPart(length_);
+    if (!owned_ || writing_ || releasing_) {
       (void)co_await changed_.Wait();
+    } else if (!wanted_) {
+      BeginRelease();
     } else if (now >= due) {
       (void)co_await Write();  // the holder finds a failure when it acquires the lease again
     } else if (now < wrote_at_ + kBusy) {
@@ -195,27 +243,52 @@ Task<void> Lease::WatchForRival(Instant until, env::Retry* retry) {
   }
 }
 
+void Lease::Publish() {
+  if (published_ != nullptr) *published_ = HeldUntil();
+}
+
 void Lease::SetOwned(bool owned) {
   owned_ = owned;
-  if (published_ != nullptr) *published_ = owned ? held_until_ : Instant();
+  Publish();
+}
+
+void Lease::BeginRelease() {
+  if (!std::exchange(releasing_, true)) tasks_.Spawn(WriteRelease());
+  Publish();
+}
+
+Task<void> Lease::WriteRelease() {
+  Status waited;
+  while (writing_ && waited.ok()) waited = co_await changed_.Wait();
+  if (owned_ && waited.ok()) {
+    state_.holder_id = 0;
+    (void)co_await Write();  // otherwise the lease runs out
+  }
+  releasing_ = false;
+  SetOwned(false);
+  changed_.NotifyAll();
 }
 
 Task<void> Lease::Release() {
-  state_.holder_id = 0;
-  (void)co_await Commit();  // otherwise the lease runs out
-  SetOwned(false);
+  BeginRelease();
+  VLOG_CO_CANCELLABLE(async::Shield(AwaitRelease()));
+  co_await AwaitRelease();
+}
+
+Task<void> Lease::AwaitRelease() {
+  const Instant limit = scheduler().Now() + kReleaseTimeout;
+  for (Status waited; releasing_ && waited.ok();) waited = co_await changed_.Wait(limit);
 }
 
 Task<void> Lease::Close() {
   if (!std::exchange(closing_, true)) {
     stop_.NotifyAll();
     changed_.NotifyAll();
-    async::TimerId limit =
-        scheduler().StartTimer(scheduler().Now() + kReleaseTimeout, [this] { writer_.Close(); });
-    co_await Release();
-    scheduler().CancelTimer(limit);
-    writer_.Close();
+    BeginRelease();
   }
+  VLOG_CO_CANCELLABLE(async::Shield(Close()));
+  co_await AwaitRelease();
+  writer_.Close();
   while (acquiring_ || writing_) (void)co_await changed_.Wait();
   co_await tasks_.Join();
 }

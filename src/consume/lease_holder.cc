@@ -1,17 +1,18 @@
 #include "consume/lease_holder.h"
 
 #include "base/json_text.h"
+#include "virtuallog/store_calls.h"
 
 namespace vlog::consume {
 
 std::optional<LeaseHolder> HolderOf(const virtuallog::ConsumerState& state, WallTime now) {
   if (state.holder_id == 0) return std::nullopt;
-  const WallTime due{now.unix_millis - state.lease / std::chrono::milliseconds(1)};
-  return LeaseHolder{state.holder, state.lease, state.written, state.written < due};
+  return LeaseHolder{state.holder, state.lease, state.written, IsSilent(state, now)};
 }
 
 Task<StatusOr<std::optional<LeaseHolder>>> FindLeaseHolder(virtuallog::LogStore& store,
                                                            std::string name) {
+  VLOG_CO_CANCELLABLE(DetachRead(store, FindLeaseHolder(store, std::move(name))));
   const StatusOr<virtuallog::HeldLog> log =
       co_await store.HoldLog(name + virtuallog::kLeaseSuffix, /*create=*/nullptr);
   StatusOr<virtuallog::LastState> last = virtuallog::LastState();
@@ -25,9 +26,7 @@ Task<StatusOr<std::optional<LeaseHolder>>> FindLeaseHolder(virtuallog::LogStore&
   }
   if (!last->state) co_return std::nullopt;
   std::optional<LeaseHolder> holder = HolderOf(*last->state, store.env().WallNow());
-  // The holder has given up the directory's lock.
-  if (holder && store.lock_id() != 0 && last->state->lock_id != store.lock_id())
-    holder->silent = true;
+  if (holder) holder->silent = IsSilent(*last->state, store.env().WallNow(), store.lock_id());
   co_return holder;
 }
 

@@ -7,8 +7,10 @@
 #include "loglets/local/local_core.h"
 #include "loglets/local/local_host.h"
 #include "smr/repairs.h"
+#include "virtuallog/consumer_log.h"
 #include "virtuallog/log_names.h"
 #include "virtuallog/log_table.h"
+#include "virtuallog/store_calls.h"
 
 namespace vlog::embedded {
 namespace {
@@ -69,6 +71,7 @@ Task<StatusOr<std::unique_ptr<Directory>>> Directory::Open(boost::asio::any_io_e
 
 Task<StatusOr<std::unique_ptr<Directory>>> Directory::OpenOn(std::shared_ptr<env::Env> env,
                                                              DirectoryOptions options) {
+  VLOG_CO_CANCELLABLE(async::Detach(nullptr, OpenOn(env, options), virtuallog::StopOnCancel(env)));
   std::unique_ptr<Directory> directory(new Directory(std::move(env), options));
   Status opened = co_await CheckNoNode(&directory->env_->disk());
   VLOG_CO_RETURN_IF_ERROR(opened);
@@ -77,11 +80,14 @@ Task<StatusOr<std::unique_ptr<Directory>>> Directory::OpenOn(std::shared_ptr<env
   } else {
     opened = co_await directory->OpenForReading();
   }
-  VLOG_CO_RETURN_IF_ERROR(opened);
+  if (!opened.ok())
+    co_return directory->env_->scheduler().stopping() ? async::CallCancelled() : opened;
   directory->MakeKeepers();
   directory->logs_->after_free =
       std::bind_front(&metastore::FileMetastore::DropCacheOf, directory->metastore_.get());
-  co_return std::move(directory);
+  if (!directory->env_->scheduler().stopping()) co_return std::move(directory);
+  (void)co_await directory->Close();
+  co_return async::CallCancelled();
 }
 
 void Directory::MakeKeepers() {
@@ -114,6 +120,8 @@ Task<StatusOr<std::shared_ptr<virtuallog::SharedLog>>> Directory::OpenKept(
 }
 
 Task<Status> Directory::KeepAll() {
+  VLOG_CO_CANCELLABLE(
+      async::Detach(&env_->scheduler().store_calls(), KeepAll(), async::CancelledInDoubt));
   StatusOr<std::vector<std::string>> names = co_await Logs();
   VLOG_CO_RETURN_IF_ERROR(names);
   Status done;
@@ -174,13 +182,20 @@ Task<Status> Directory::OpenForReading() {
 }
 
 Task<StatusOr<virtuallog::SharedLog*>> Directory::OpenLog(std::string name, bool create) {
-  return logs_->Pin(OpenShared(std::move(name), OptionsToOpen(options_, create)));
+  auto pin = [&](SharedGate gate) {
+    virtuallog::OpenOptions options = OptionsToOpen(options_, create);
+    options.create_condition.gate = std::move(gate);
+    return logs_->Pin(OpenShared(std::move(name), std::move(options)));
+  };
+  VLOG_CO_CANCELLABLE(DetachChange(*this, pin));
+  co_return co_await pin(nullptr);
 }
 
 Task<StatusOr<virtuallog::HeldLog>> Directory::HoldLog(std::string name, Condition* create) {
+  VLOG_CO_CANCELLABLE(DetachHold(*this, std::move(name), create));
   virtuallog::OpenOptions options = OptionsToOpen(options_, create != nullptr);
   options.attempts = create;
-  return OpenShared(std::move(name), std::move(options));
+  co_return co_await OpenShared(std::move(name), std::move(options));
 }
 
 Task<StatusOr<virtuallog::HeldLog>> Directory::OpenShared(std::string name,
@@ -202,13 +217,16 @@ Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> Directory::OpenOwnedLog(s
 }
 
 Task<StatusOr<std::vector<std::string>>> Directory::Logs() {
-  return virtuallog::ListLogs(*env_, *metastore_);
+  VLOG_CO_CANCELLABLE(DetachRead(*this, Logs()));
+  co_return co_await virtuallog::ListLogs(*env_, *metastore_);
 }
 
 Task<Status> Directory::DeleteLog(std::string name, virtuallog::DeleteOrder order) {
+  VLOG_CO_CANCELLABLE(DetachDeletion(*this, std::move(name), std::move(order)));
   if (journal_ == nullptr)
     co_return absl::InvalidArgumentError(
         "the directory is open for reading; open it for writing to delete a log");
+  if (name.ends_with(virtuallog::kLeaseSuffix)) order.lock_id = lock_id();
   Status deleted =
       co_await virtuallog::SharedLog::Delete(*env_, *metastore_, factory_, name, std::move(order));
   co_await logs_->NoteDeletion(std::move(name));
@@ -220,6 +238,7 @@ Task<Status> Directory::DeleteLog(std::string name) {
 }
 
 Task<StatusOr<std::vector<storage::Damage>>> Directory::Verify() {
+  VLOG_CO_CANCELLABLE(DetachRead(*this, Verify()));
   if (view_ == nullptr)
     co_return absl::InvalidArgumentError(
         "the directory is open for writing; open it for reading to verify it");
@@ -236,6 +255,8 @@ const std::vector<storage::Damage>& Directory::damage() const {
 }
 
 Task<Status> Directory::Close() {
+  VLOG_CO_CANCELLABLE(async::Shield(Close()));
+  co_await env_->scheduler().store_calls().Join();
   // What fails here is still due when the log is next opened.
   (void)co_await keepers_->Finish(/*upload=*/false);
   co_await logs_->Close();

@@ -146,6 +146,18 @@ class MemberHome final : public blocking::StoreHome {
     if (cluster_ != nullptr) cluster_->Interrupt();
   }
 
+  [[nodiscard]] bool runs_node() const override { return true; }
+
+  [[nodiscard]] std::unique_ptr<client::ClusterHome> NewClient() const {
+    std::string seeds = config_.network.advertise;
+    for (const server::PeerConfig& peer : config_.peers) absl::StrAppend(&seeds, ",", peer.address);
+    client::BlockingOptions options;
+    options.credentials = credentials();
+    std::unique_ptr<client::ClusterHome> home = client::NewHome(seeds, options);
+    home->SetOwnNode(config_.node.id, node_.pipes());
+    return home;
+  }
+
   Task<Status> CheckAvailable() override { return cluster_->CheckAvailable(); }
 
   Task<StatusOr<SwapResult>> Swap(virtuallog::SharedLog* log, SwapOptions options,
@@ -270,12 +282,7 @@ class MemberHome final : public blocking::StoreHome {
   }
 
   Task<Status> Connect(boost::asio::any_io_executor executor) {
-    std::string seeds = config_.network.advertise;
-    for (const server::PeerConfig& peer : config_.peers) absl::StrAppend(&seeds, ",", peer.address);
-    client::BlockingOptions options;
-    options.credentials = credentials();
-    cluster_ = client::NewHome(seeds, options);
-    cluster_->SetOwnNode(config_.node.id, node_.pipes());
+    cluster_ = NewClient();
     StatusOr<virtuallog::LogStore*> store = co_await cluster_->Open(std::move(executor));
     VLOG_CO_RETURN_IF_ERROR(store);
     // The others may have answered this node before they serve themselves.
@@ -344,6 +351,10 @@ class MemberHome final : public blocking::StoreHome {
 
 std::unique_ptr<blocking::StoreHome> NewHome(MemberOptions options) {
   return std::make_unique<MemberHome>(std::move(options));
+}
+
+std::unique_ptr<client::ClusterHome> NewClientOf(const blocking::StoreHome& home) {
+  return dynamic_cast<const MemberHome&>(home).NewClient();
 }
 
 }  // namespace vlog::member

@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "client/home.h"
 #include "member/member_options.h"
 #include "store/store_home.h"
 
@@ -11,6 +12,9 @@ namespace vlog::member {
 
 // Errors of its Open(): see Member::Start().
 std::unique_ptr<blocking::StoreHome> NewHome(MemberOptions options);
+// A further client of the member's cluster, with its identity. From any thread.
+// REQUIRES: `home` is from NewHome(), and has been opened.
+std::unique_ptr<client::ClusterHome> NewClientOf(const blocking::StoreHome& home);
 
 }  // namespace vlog::member
 

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "client/cluster.h"
 #include "client/cluster_admin.h"
 #include "member/member_options.h"
 #include "store/store.h"
@@ -23,11 +24,21 @@ class Member final : public Store {
   //   kAlreadyExists       `init` on a formatted directory, or the directory or address is in use
   //   kFailedPrecondition  the cluster knows another disk of this node, and needs `replace_disk`
   //   kUnavailable         the patience ran out
+  //   kCancelled           MemberOptions::stop_token, or the cancellation of AwaitStart()
   static StatusOr<std::unique_ptr<Member>> Start(const MemberOptions& options);
 
-  // Returns the failure of the node, such as a broken disk, or of an open replica that has stopped.
-  // OK: another thread has called Close().
+  // Returns the failure of the node, such as a broken disk, or of a replica from OpenReplica() that
+  // has stopped for another cause than kCauseProgramOutdated. OK: the member is being closed.
   Status Wait();
+
+  // Start(), Wait() and Close() for coroutines, on any executor. The first two can be cancelled.
+  // The member outlives its calls.
+  static Task<StatusOr<std::unique_ptr<Member>>> AwaitStart(MemberOptions options);
+  Task<Status> AwaitEnd();
+  Task<Status> AwaitClose();
+  // The cluster on `executor`, which must be serial, with this member's identity and permissions.
+  // It reaches this node in memory. Close it before the member. Errors as Cluster::Connect().
+  Task<StatusOr<std::unique_ptr<client::Cluster>>> Connect(boost::asio::any_io_executor executor);
 
   // See client/cluster_admin.h. With TLS, the changes of nodes need the `operate` permission.
   StatusOr<client::ClusterStatus> ReadStatus();

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <stop_token>
 #include <string>
 
 #include "base/time.h"
@@ -34,6 +35,8 @@ struct MemberOptions {
   std::optional<Duration> patience = {};
   engine::Driver engine_driver = nullptr;  // for the setting engine.url
   keep::Driver archive_driver = nullptr;   // for the settings stores.NAME.KEY
+  // A stop request, from any thread, ends the start with kCancelled. It has no effect later.
+  std::stop_token stop_token = {};
 };
 
 }  // namespace vlog

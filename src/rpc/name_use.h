@@ -44,6 +44,7 @@ struct NameUse {
   size_t bytes = 0;  // of requests without an answer, and of answers that wait to be sent
   RateBucket append;
   RateBucket read;
+  RateBucket states;  // the part of `append` that small states of cursors and leases may take
   // The part of `bytes` that waits for those rates.
   size_t delayed_appends = 0;
   size_t delayed_reads = 0;
@@ -56,10 +57,11 @@ struct NameUse {
 
   void SetRates(const NameRates& rates) {
     append.SetRate(rates.append);
+    states.SetRate(rates.append - rates.append / 2);
     read.SetRate(rates.read);
   }
   // To forget it gives the client nothing that he has not anyway.
-  bool Rested(Instant now) { return append.Full(now) && read.Full(now); }
+  bool Rested(Instant now) { return append.Full(now) && states.Full(now) && read.Full(now); }
 };
 
 }  // namespace vlog::rpc

@@ -186,12 +186,8 @@ Task<Status> ServerLink::TakeOne() {
   request.payload_crc = taken.payload_crc();
   request.header = std::move(taken.header);
   request.payload = std::move(taken.payload);
-  size_t size = request.payload.size();
-  if (paced && size > 0 && appends_->limits()) {
-    appends_->Add(size, [this, turn, request = std::move(request),
-                         responder = std::move(responder)]() mutable {
-      Dispatch(std::move(request), std::move(responder));
-    });
+  if (paced && !request.payload.empty() && appends_->limits()) {
+    Pace(*std::move(turn), std::move(request), std::move(responder));
   } else {
     intake_->Take(std::move(request), std::move(responder));
   }
@@ -364,6 +360,7 @@ void ServerLink::StopReading() {
   stop_reading_ = true;
   if (name_ != nullptr) {
     appends_->Flush();
+    states_->Flush();
     reads_->Flush();
   }
   budget_->changed.NotifyAll();

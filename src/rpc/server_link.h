@@ -82,6 +82,8 @@ class ServerLink : public Stream::Carrier, public std::enable_shared_from_this<S
   void Recheck();
   void CountUnsent();
   void TellDelayed();
+  // Dispatches an append once its client's rate allows that, and keeps `turn` until then.
+  void Pace(std::shared_ptr<void> turn, Request request, Responder responder);
   bool HasPacedRead() const { return !ready_reads_.empty() || held_bytes_ > 0; }
   void Carry(uint64_t id, const Message& message, bool catches_up) override;
   bool MayCarry(uint64_t id, size_t bytes) override;
@@ -147,6 +149,7 @@ class ServerLink : public Stream::Carrier, public std::enable_shared_from_this<S
   std::shared_ptr<NameUse> name_;                  // of a client with a certificate
   // Of the same. Requests without records overtake those that wait here.
   std::shared_ptr<Pacer> appends_;
+  std::shared_ptr<Pacer> states_;  // of cursors and leases, which overtake the other appends
   std::shared_ptr<Pacer> reads_;
   Instant told_until_;        // the client knows of its delay up to this time
   size_t requests_ = 0;       // taken, not answered

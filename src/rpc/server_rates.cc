@@ -1,4 +1,5 @@
 // How a connection keeps to its client's rate limits.
+#include "base/state_record.h"
 #include "rpc/methods.h"
 #include "rpc/server_link.h"
 
@@ -16,7 +17,20 @@ void ServerLink::StartPacing() {
                                    [this] { TellDelayed(); });
   };
   appends_ = pacer(&name_->append);
+  states_ = pacer(&name_->states);
   reads_ = pacer(&name_->read);
+}
+
+void ServerLink::Pace(std::shared_ptr<void> turn, Request request, Responder responder) {
+  const size_t size = request.payload.size();
+  const bool is_state = ProgressOfSmallState(request.payload.view()).has_value();
+  async::Work work = [this, size, is_state, turn = std::move(turn), request = std::move(request),
+                      responder = std::move(responder)]() mutable {
+    // The appends that it has overtaken pay for it.
+    if (is_state) name_->append.Reserve(size, env_.scheduler().Now());
+    Dispatch(std::move(request), std::move(responder));
+  };
+  (is_state ? states_ : appends_)->Add(size, std::move(work));
 }
 
 // The client extends its deadlines. Otherwise it would send its appends again, and pay for them
@@ -46,7 +60,12 @@ bool ServerLink::IsThrottled(const FrameHeader& header) const {
 
 Task<StatusOr<std::shared_ptr<void>>> ServerLink::AwaitTurn(FrameHeader header) {
   Status status;
-  if (IsThrottled(header) || (header.payload_bytes > 0 && !name_->line.empty())) {
+  // A connection may always have one small append delayed, which may be the renewal of a lease.
+  auto passes = [&] {
+    return header.payload_bytes > 0 && header.payload_bytes <= kLargestSmallState &&
+           appends_->waiting_bytes() + states_->waiting_bytes() == 0;
+  };
+  if (!passes() && (IsThrottled(header) || (header.payload_bytes > 0 && !name_->line.empty()))) {
     // The connections of a name take turns to append.
     std::shared_ptr<void> place;
     if (header.payload_bytes > 0) {
@@ -55,7 +74,7 @@ Task<StatusOr<std::shared_ptr<void>>> ServerLink::AwaitTurn(FrameHeader header) 
                [name = name_, number = number_](void*) { std::erase(name->line, number); }};
     }
     session_->set_reading(false);
-    while (status.ok() && !stop_reading_ &&
+    while (status.ok() && !stop_reading_ && !passes() &&
            (IsThrottled(header) || (header.payload_bytes > 0 && name_->line.front() != number_))) {
       TellDelayed();
       Status waited = co_await budget_->changed.Wait(env_.scheduler().Now() + kDelayAhead / 4);

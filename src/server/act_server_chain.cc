@@ -49,6 +49,7 @@ Task<StatusOr<ActReply>> ActServer::Delete(std::string who, ActRequest act) {
   virtuallog::DeleteOrder order;
   order.reason = std::move(act.reason);
   order.unsealed = act.unsealed;
+  order.force = act.force;
   order.born = act.born;
   order.who = std::move(who);
   Status deleted =

@@ -153,9 +153,10 @@ void Applier::ApplyImageRecord(const Record& record, Applied* applied) {
 
 Status Applier::CheckVersion(Lsn from, uint32_t version) const {
   if (version <= machine_.known_version()) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
+  const Status outdated = absl::FailedPreconditionError(absl::StrCat(
       "from the entry at ", from.value(), " on, the log requires state machine version ", version,
       ", but this program supports up to ", machine_.known_version(), ": start a newer one"));
+  return WithCauses(outdated, kCauseProgramOutdated);
 }
 
 Status Applier::Enable(std::string_view body) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "async/cancellation.h"
 #include "base/coding.h"
 #include "env/start_threads.h"
 #include "smr/image_pieces.h"
@@ -29,6 +30,11 @@ Task<StatusOr<std::string>> ResultOf(Task<StatusOr<Proposed>> proposal) {
 Task<StatusOr<Proposed>> RefusedProposal(Status why) { co_return why; }
 
 }  // namespace
+
+Status Replica::Impl::WhyEnded() const {
+  if (gone) return absl::CancelledError("the replica is closed");
+  return !stopped.ok() || !log.closing() ? stopped : absl::CancelledError("the log is closed");
+}
 
 size_t Replica::Impl::CommandRoom() const {
   const size_t limit = std::min(appenders_limit, log.max_record_bytes());
@@ -83,7 +89,9 @@ void Replica::Impl::TellCovered() {
 
 Status Replica::Impl::Refusal(RecordKind kind, std::string_view body) const {
   if (ended()) {
-    return absl::FailedPreconditionError("this replica has stopped: " + Message(WhyEnded()));
+    return WithCauses(
+        absl::FailedPreconditionError("this replica has stopped: " + Message(WhyEnded())),
+        CausesOf(stopped) & kCauseProgramOutdated);
   }
   if (reads_only()) {
     return absl::FailedPreconditionError("cannot propose a command: this replica is read-only");
@@ -141,36 +149,18 @@ Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& l
   Status threads = env::StartThreads(
       [&] { impl = std::make_shared<Impl>(log, machine, options, *std::move(wrapper)); });
   VLOG_CO_RETURN_IF_ERROR(threads);
-  async::TaskGroup beside(impl->scheduler);
-  if (!impl->reads_only()) beside.Spawn(Impl::CheckClockAtStart(impl));
-  if (!options.only_status) beside.Spawn(log.CheckTrims());
-  StatusOr<Lsn> tail = co_await log.CheckTail();
-  co_await beside.Join();
-  // Trims ask for the status, and must not wait for a repair.
-  if (tail.ok() && options.only_status) tail = co_await log.FindFirstHidden(*tail);
-  VLOG_CO_RETURN_IF_ERROR(tail);
   impl->on_thread = std::move(on_thread);
-  if (impl->stored != nullptr)
-    threads = env::StartThreads([&] { impl->StartWorkers(log.env(), impl->stored->durable()); });
-  VLOG_CO_RETURN_IF_ERROR(threads);
-  std::unique_ptr<Replica> replica(new Replica(impl));
-  impl->Begin(impl, *tail);
-  Status ended;
-  while (ended.ok() && !impl->ended() &&
-         (!impl->opened || !impl->is_whole() || impl->place().position < impl->replays_until))
-    ended = co_await impl->Await(&impl->moved, limit);
-  if (ended.ok()) ended = impl->WhyEnded();
-  if (ended.ok()) ended = impl->CheckDowntime();
-  if (!ended.ok()) {
-    co_await Impl::Release(impl);
-    co_return ended;
-  }
-  impl->started = true;
-  impl->snapshots.Started(impl->place());
-  impl->WarnOfLead();
-  impl->WakeLater();
-  impl->Upkeep();
-  co_return std::move(replica);
+  VLOG_CO_CANCELLABLE(async::Detach(&log.tasks(), Impl::Start(impl, limit), [impl] {
+    // Once the machine is in use, the caller waits until the replica has let go of it.
+    if (impl->begun) {
+      impl->LetGo();
+      return absl::OkStatus();
+    }
+    impl->gone = true;
+    impl->on_thread = nullptr;
+    return async::CallCancelled();
+  }));
+  co_return co_await Impl::Start(impl, limit);
 }
 
 Replica::~Replica() {
@@ -202,6 +192,8 @@ void Replica::ProposeFor(std::string_view command, Proposer done) {
 
 Task<StatusOr<Proposed>> Replica::Impl::Ask(Self self, RecordKind kind, std::string body,
                                             Instant deadline) {
+  VLOG_CO_CANCELLABLE(async::Detach(&self->log.tasks(), Ask(self, kind, std::move(body), deadline),
+                                    async::CancelledInDoubt));
   using Waiter = async::Completer<StatusOr<Proposed>>;
   auto start = [self, kind, &body, deadline](Waiter completer) {
     if (deadline == Instant::Max())
@@ -338,8 +330,11 @@ Task<Status> Replica::RebaseClock(CallLimit limit) {
   constexpr Duration kNoLead = std::chrono::milliseconds(100);
   constexpr int kMostRebases = 10;
   std::shared_ptr<Impl> impl = impl_;
+  const auto caller = co_await boost::asio::this_coro::cancellation_state;
   for (int round = 0; round < kMostRebases; ++round) {
     Status fresh = co_await Impl::Sync(impl, limit);
+    if (async::IsCancelled(caller))
+      co_return round == 0 ? async::CallCancelled() : async::CancelledInDoubt();
     Duration lead = impl->clock.Lead();
     // Within the tolerance another replica's clock may just be a little ahead.
     Duration tolerated = round == 0 ? kNoLead : std::max(kNoLead, 2 * impl->options.max_clock_skew);
@@ -349,6 +344,7 @@ Task<Status> Replica::RebaseClock(CallLimit limit) {
     StatusOr<Proposed> rebased =
         co_await Impl::Ask(impl, RecordKind::kRebase, std::move(body), limit.deadline);
     VLOG_CO_RETURN_IF_ERROR(rebased);
+    if (async::IsCancelled(caller)) co_return async::CancelledInDoubt();
   }
   co_return absl::AbortedError(
       "a replica keeps moving the log's clock ahead; stop that replica first");
@@ -357,6 +353,7 @@ Task<Status> Replica::RebaseClock(CallLimit limit) {
 Task<void> Replica::FinishImage(Instant deadline) { return Impl::FinishImage(impl_, deadline); }
 
 Task<Status> Replica::Close(Instant deadline) {
+  VLOG_CO_CANCELLABLE(async::Shield(Close(deadline)));
   std::shared_ptr<Impl> impl = impl_;
   Status waited;
   while (!impl->ended() && impl->proposals.count() > 0 && waited.ok()) {

@@ -1,3 +1,4 @@
+#include "async/cancellation.h"
 #include "smr/image_search.h"
 #include "smr/replica_impl.h"
 
@@ -329,6 +330,7 @@ void Replica::Impl::LetGo() {
 }
 
 Task<void> Replica::Impl::Release(Self self) {
+  VLOG_CO_CANCELLABLE(async::Shield(Release(self)));
   const Instant deadline = self->stop_at;
   self->LetGo();
   if (self->worker != nullptr && !std::exchange(self->releasing, true)) {

@@ -1,6 +1,7 @@
 // Appends the claims that SnapshotCore decides on.
 #include <algorithm>
 
+#include "async/cancellation.h"
 #include "base/send_window.h"
 #include "smr/replica_impl.h"
 
@@ -84,13 +85,15 @@ Task<Status> Replica::Impl::MakeImage(Self self, Instant deadline) {
     self->Wake();
     self->snapshots.Want(from, /*caller_waits=*/true);
     self->ClaimSoon();
-    Status waited = co_await self->moved.Wait(std::min(deadline, now + kLook));
+    Status waited = co_await async::WaitOrCancel(&self->moved, std::min(deadline, now + kLook));
+    if (waited == async::CallCancelled()) co_return async::CancelledInDoubt();
     if (absl::IsCancelled(waited)) co_return waited;
   }
   co_return self->WhyEnded();
 }
 
 Task<void> Replica::Impl::FinishImage(Self self, Instant deadline) {
+  VLOG_CO_CANCELLABLE(async::Shield(FinishImage(self, deadline)));
   if (self->reads_only()) co_return;
   self->Wake();
   self->snapshots.CloseBy(deadline);

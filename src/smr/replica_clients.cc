@@ -1,5 +1,6 @@
 // The calls for a service's clients: sessions, and reads after an LSN.
 #include "absl/cleanup/cleanup.h"
+#include "smr/detached_read.h"
 #include "smr/replica_impl.h"
 #include "smr/session_table.h"
 
@@ -52,7 +53,14 @@ Task<Status> Replica::CloseSession(SessionId session, Instant deadline) {
 }
 
 Task<Status> Replica::VisitAfter(Lsn lsn, absl::AnyInvocable<void(Lsn)> visit, CallLimit limit) {
-  const Impl::Self self = impl_;
+  return Impl::VisitAfter(impl_, lsn, std::move(visit), limit);
+}
+
+Task<Status> Replica::Impl::VisitAfter(Self self, Lsn lsn, absl::AnyInvocable<void(Lsn)> visit,
+                                       CallLimit limit) {
+  VLOG_CO_CANCELLABLE(DetachedRead::Run(
+      self->log, std::move(visit), limit,
+      [&](auto own, CallLimit within) { return VisitAfter(self, lsn, std::move(own), within); }));
   // A call that nobody waits for any more may still run.
   struct Read {
     absl::AnyInvocable<void(Lsn)> visit;

@@ -48,10 +48,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   // Nothing is applied any more.
   bool ended() const { return gone || !stopped.ok() || log.closing(); }
   // Why; OK: it goes on.
-  Status WhyEnded() const {
-    if (gone) return absl::CancelledError("the replica is closed");
-    return !stopped.ok() || !log.closing() ? stopped : absl::CancelledError("the log is closed");
-  }
+  Status WhyEnded() const;
 
   bool only_counts() const { return options.only_status && stored == nullptr; }
   bool reads_only() const { return log.read_only() || options.only_reads || options.only_status; }
@@ -64,6 +61,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   void Warn(const std::string& what) const { log.env().Warn("log " + log.name() + ": " + what); }
 
   // ---- starting, in replica_start.cc: nothing is changed before the checks have passed ----
+  static Task<StatusOr<std::unique_ptr<Replica>>> Start(Self self, CallLimit limit);
   static Task<Status> Prepare(Self self, Lsn tail);
   static Task<StatusOr<StorePlace>> Open(Self self);
   // Whether the store's last record is in this log. kUnknown: it is trimmed or lost.
@@ -216,6 +214,8 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   // ---- fresh reads ----
   static Task<Status> VisitWithin(Self self, Duration age, absl::AnyInvocable<void()> visit,
                                   CallLimit limit);
+  static Task<Status> VisitAfter(Self self, Lsn lsn, absl::AnyInvocable<void(Lsn)> visit,
+                                 CallLimit limit);
   static Task<Status> Sync(Self self, CallLimit limit);
   static Task<Status> SyncWithin(Self self, Duration age, CallLimit limit);
   // One check after the other, as long as somebody waits for one.

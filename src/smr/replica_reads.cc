@@ -4,6 +4,7 @@
 
 #include "async/yield.h"
 #include "base/send_window.h"
+#include "smr/detached_read.h"
 
 namespace vlog::smr {
 namespace {
@@ -19,7 +20,7 @@ constexpr int kMostChecks = 4 * kChecksPerTrip;
 
 Task<Status> Replica::Impl::Await(async::Event* event, CallLimit limit) {
   const bool cancels = limit.cancelled != nullptr;
-  if (cancels && (*limit.cancelled)()) co_return absl::CancelledError("the call was cancelled");
+  if (cancels && (*limit.cancelled)()) co_return async::CallCancelled();
   const Instant until =
       cancels ? std::min(limit.deadline, scheduler.Now() + kLook) : limit.deadline;
   const Status waited = co_await event->Wait(until);
@@ -30,6 +31,8 @@ Task<Status> Replica::Impl::Await(async::Event* event, CallLimit limit) {
 }
 
 Task<Status> Replica::Impl::SyncWithin(Self self, Duration age, CallLimit limit) {
+  VLOG_CO_CANCELLABLE(DetachedRead::Run(
+      self->log, nullptr, limit, [&](auto, CallLimit own) { return SyncWithin(self, age, own); }));
   std::optional<FreshReads::Checked> checked = self->reads.checked;
   bool young =
       checked && age > Duration(0) && self->log.env().NowWithSleep() - checked->began <= age;
@@ -43,6 +46,8 @@ Task<Status> Replica::Impl::SyncWithin(Self self, Duration age, CallLimit limit)
 }
 
 Task<Status> Replica::Impl::Sync(Self self, CallLimit limit) {
+  VLOG_CO_CANCELLABLE(DetachedRead::Run(self->log, nullptr, limit,
+                                        [&](auto, CallLimit own) { return Sync(self, own); }));
   const Instant deadline = limit.deadline;
   if (self->reads_only()) {
     co_return absl::FailedPreconditionError(

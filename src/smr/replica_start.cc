@@ -1,5 +1,6 @@
 // The start of a replica: whose log it is, whose store, and which commands are to be skipped.
 #include "absl/strings/str_cat.h"
+#include "env/start_threads.h"
 #include "smr/image_reader.h"
 #include "smr/replica_impl.h"
 #include "smr/session_machine.h"
@@ -18,6 +19,42 @@ bool IsFarBehind(const Place& store, const FoundImage& found) {
 }
 
 }  // namespace
+
+Task<StatusOr<std::unique_ptr<Replica>>> Replica::Impl::Start(Self self, CallLimit limit) {
+  async::TaskGroup beside(self->scheduler);
+  if (!self->reads_only()) beside.Spawn(CheckClockAtStart(self));
+  if (!self->options.only_status) beside.Spawn(self->log.CheckTrims());
+  StatusOr<Lsn> tail = co_await self->log.CheckTail();
+  co_await beside.Join();
+  // Trims ask for the status, and must not wait for a repair.
+  if (tail.ok() && self->options.only_status) tail = co_await self->log.FindFirstHidden(*tail);
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  if (self->gone) co_return self->WhyEnded();
+  Status threads;
+  if (self->stored != nullptr)
+    threads =
+        env::StartThreads([&] { self->StartWorkers(self->log.env(), self->stored->durable()); });
+  VLOG_CO_RETURN_IF_ERROR(threads);
+  std::unique_ptr<Replica> replica(new Replica(self));
+  self->begun = true;
+  self->Begin(self, *tail);
+  Status ended;
+  while (ended.ok() && !self->ended() &&
+         (!self->opened || !self->is_whole() || self->place().position < self->replays_until))
+    ended = co_await self->Await(&self->moved, limit);
+  if (ended.ok()) ended = self->WhyEnded();
+  if (ended.ok()) ended = self->CheckDowntime();
+  if (!ended.ok()) {
+    co_await Release(self);
+    co_return ended;
+  }
+  self->started = true;
+  self->snapshots.Started(self->place());
+  self->WarnOfLead();
+  self->WakeLater();
+  self->Upkeep();
+  co_return std::move(replica);
+}
 
 Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   if (self->name.size() > kMaxNameBytes) {

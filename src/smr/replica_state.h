@@ -74,6 +74,7 @@ struct ApplyState {
   bool opened = false;               // and an image loaded if there was one
   bool rewound = false;              // it stands at an earlier entry than its reader
   Status halted;         // for now nothing is applied: the store fails, or entries are lost
+  bool begun = false;    // Start() has begun to use the machine
   bool started = false;  // what Start() waits for is applied; before that nothing is appended
   Status stopped;
   bool gone = false;

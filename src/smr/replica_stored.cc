@@ -3,6 +3,7 @@
 
 #include "base/backoff.h"
 #include "smr/catch_all.h"
+#include "smr/detached_read.h"
 #include "smr/replica_impl.h"
 
 namespace vlog::smr {
@@ -47,6 +48,9 @@ StatusOr<StorePlace> Replica::Impl::OpenStore() {
 }
 
 Task<Status> Replica::Impl::Visit(Self self, absl::AnyInvocable<void()> visit) {
+  VLOG_CO_CANCELLABLE(DetachedRead::Run(
+      self->log, DetachedRead::WithoutLsn(std::move(visit)), CallLimit(),
+      [&](auto own, CallLimit) { return Visit(self, DetachedRead::WithLsn(std::move(own))); }));
   if (self->gone || self->scheduler.Now() >= self->stop_at.load())
     co_return absl::CancelledError("the replica is closed");
   if (self->stored == nullptr) co_return CatchAll("the read callback", [&] { visit(); });
@@ -69,6 +73,11 @@ Task<Status> Replica::VisitWithin(Duration age, absl::AnyInvocable<void()> visit
 
 Task<Status> Replica::Impl::VisitWithin(Self self, Duration age, absl::AnyInvocable<void()> visit,
                                         CallLimit limit) {
+  VLOG_CO_CANCELLABLE(DetachedRead::Run(
+      self->log, DetachedRead::WithoutLsn(std::move(visit)), limit,
+      [&](auto own, CallLimit within) {
+        return VisitWithin(self, age, DetachedRead::WithLsn(std::move(own)), within);
+      }));
   Status ready = self->stopped.ok() ? self->halted : self->stopped;
   if (age != Duration::max()) ready = co_await Impl::SyncWithin(self, age, limit);
   while (ready.ok() && self->visits >= kMostVisits)

@@ -140,8 +140,8 @@ StatusOr<Proposed> DecodeSessionResult(std::string_view result) {
                         kCauseResultDropped);
     case SessionAnswer::kOther:
       return absl::InvalidArgumentError(
-          "the session has applied another command with this number; give each request a higher "
-          "number, and retry with the same bytes");
+          "a request with this number was applied already, with other bytes; if this is its retry, "
+          "do not send it under a new number, and let retries repeat the original bytes");
     case SessionAnswer::kMalformed:
       break;
   }

@@ -37,14 +37,9 @@ class StateRoom {
  private:
   // Idle holders would otherwise use up the room before a consumer returns.
   static constexpr int kMostRenewals = 16;
-  static constexpr size_t kLargestState = 2048;
 
-  // A loglet type puts only a few bytes before a batch's one record.
   static std::optional<StateProgress> ProgressOf(const Entry& entry) {
-    if (entry.count != 1 || entry.payload.size() > kLargestState) return std::nullopt;
-    const size_t at = entry.payload.view().substr(0, 128).find(kStateMagic);
-    if (at == std::string_view::npos) return std::nullopt;
-    return ProgressOfState(entry.payload.view().substr(at));
+    return entry.count == 1 ? ProgressOfSmallState(entry.payload.view()) : std::nullopt;
   }
 
   struct Use {

@@ -20,6 +20,7 @@ struct SerialHandle final : blocking::Handle {
 
   void Stop() override {
     stopped = true;
+    if (pinned) view->ending = true;
     if (gate != nullptr && !gate->stopped.exchange(true)) stopped_by_close = true;
   }
   [[nodiscard]] bool busy() const override {
@@ -33,11 +34,15 @@ struct SerialHandle final : blocking::Handle {
   }
 
   // The caller calls Leave() after OK.
-  static Task<StatusOr<std::shared_ptr<SerialHandle>>> Enter(StoreLoop* loop, HandleId id) {
+  static Task<StatusOr<std::shared_ptr<SerialHandle>>> Enter(StoreLoop* loop, HandleId id,
+                                                             Instant deadline = Instant::Max()) {
     std::shared_ptr<SerialHandle> handle = loop->Find<SerialHandle>(id);
     if (handle == nullptr) co_return absl::CancelledError("the consumer or lease is closed");
+    deadline = std::max(deadline, loop->scheduler().Now() + consume::kLeastWait);
     while (std::exchange(handle->entered, true)) {
-      Status waited = co_await handle->idle.Wait();
+      Status waited = co_await handle->idle.Wait(deadline);
+      if (absl::IsDeadlineExceeded(waited))
+        co_return absl::DeadlineExceededError("an earlier call on this handle is still in flight");
       VLOG_CO_RETURN_IF_ERROR(waited);
     }
     co_return handle;
@@ -47,7 +52,12 @@ struct SerialHandle final : blocking::Handle {
     StatusOr<std::unique_ptr<T>> object = co_await std::move(open);
     VLOG_CO_RETURN_IF_ERROR(object);
     auto handle = std::make_shared<SerialHandle>(loop->scheduler(), *std::move(object));
-    if constexpr (std::is_same_v<T, consume::Consumer>) handle->gate = handle->object->gate();
+    if constexpr (std::is_same_v<T, consume::Consumer>) {
+      handle->gate = handle->object->gate();
+    } else {
+      handle->view = std::make_shared<LeaseView>(loop->store().env());
+      handle->object->PublishTo(&handle->view->until, &handle->view->token);
+    }
     co_return co_await loop->Keep(std::move(handle));
   }
 
@@ -55,8 +65,10 @@ struct SerialHandle final : blocking::Handle {
   bool entered = false;
   async::Event idle;
   bool stopped = false;
-  bool pinned = false;  // only for leases
-                        // Only for consumers.
+  // Only for leases.
+  std::shared_ptr<LeaseView> view;
+  bool pinned = false;
+  // Only for consumers.
   std::shared_ptr<consume::HandlerGate> gate;
   bool answering = false;
   bool stopped_by_close = false;  // and not by the user, through the gate
@@ -119,7 +131,7 @@ Task<Status> StopConsumer(StoreLoop* loop, HandleId consumer) {
 Task<StatusOr<OwnedDelivery>> NextDelivery(StoreLoop* loop, HandleId consumer, Duration wait,
                                            blocking::CancelFlag cancel, uint64_t thread) {
   Instant deadline = loop->scheduler().Now() + wait;
-  auto handle = co_await ConsumerHandle::Enter(loop, consumer);
+  auto handle = co_await ConsumerHandle::Enter(loop, consumer, deadline);
   VLOG_CO_RETURN_IF_ERROR(handle);
   auto leave = absl::MakeCleanup([&handle] { (*handle)->Leave(); });
   while (!*cancel) {
@@ -129,7 +141,7 @@ Task<StatusOr<OwnedDelivery>> NextDelivery(StoreLoop* loop, HandleId consumer, D
       if (!(*handle)->stopped_by_close) co_return OwnedDelivery();
       co_return absl::CancelledError("the consumer is closed");
     }
-    if (absl::IsDeadlineExceeded(delivery.status()) && until < deadline) continue;
+    if (absl::IsDeadlineExceeded(delivery.status()) && loop->scheduler().Now() < deadline) continue;
     VLOG_CO_RETURN_IF_ERROR(delivery);
     (*handle)->threads.clear();
     (*handle)->threads.insert(thread);
@@ -162,45 +174,48 @@ void ReturnDelivery(StoreLoop* loop, HandleId consumer) {
   if (auto handle = loop->Find<ConsumerHandle>(consumer)) handle->object->Return();
 }
 
-Task<StatusOr<HandleId>> OpenLease(StoreLoop* loop, std::string name, Duration length,
-                                   SharedGate gate) {
+Task<StatusOr<OpenedLease>> OpenLease(StoreLoop* loop, std::string name, Duration length,
+                                      SharedGate gate) {
   Status may = co_await loop->BeforeCreating(name + virtuallog::kLeaseSuffix, gate);
   VLOG_CO_RETURN_IF_ERROR(may);
   auto opening = consume::Lease::Open(loop->store(), std::move(name), length, gate);
-  co_return co_await LeaseHandle::Keep(loop, std::move(opening));
+  StatusOr<HandleId> id = co_await LeaseHandle::Keep(loop, std::move(opening));
+  VLOG_CO_RETURN_IF_ERROR(id);
+  co_return OpenedLease{*id, loop->Find<LeaseHandle>(*id)->view};
 }
 
 Task<StatusOr<Lsn>> AcquireLease(StoreLoop* loop, HandleId lease, Duration wait,
                                  blocking::CancelFlag cancel) {
   Instant deadline = loop->scheduler().Now() + wait;
-  auto handle = co_await LeaseHandle::Enter(loop, lease);
+  auto handle = co_await LeaseHandle::Enter(loop, lease, deadline);
   VLOG_CO_RETURN_IF_ERROR(handle);
   auto leave = absl::MakeCleanup([&handle] { (*handle)->Leave(); });
   while (!*cancel) {
     Instant until = std::min(deadline, loop->scheduler().Now() + kHandlePiece);
     Status acquired = co_await (*handle)->object->Acquire(until);
-    if (absl::IsDeadlineExceeded(acquired) && until < deadline) continue;
+    if (absl::IsDeadlineExceeded(acquired) && loop->scheduler().Now() < deadline) continue;
     VLOG_CO_RETURN_IF_ERROR(acquired);
     co_return (*handle)->object->token();
   }
   co_return absl::CancelledError("the caller has cancelled the wait");
 }
 
-StatusOr<Lsn> TokenOfLease(const StoreLoop& loop, HandleId lease) {
-  std::shared_ptr<LeaseHandle> handle = loop.Find<LeaseHandle>(lease);
-  if (handle != nullptr && handle->object->held() && !(handle->pinned && handle->stopped))
-    return handle->object->token();
+StatusOr<Lsn> LeaseView::Token() const {
+  if (!ending && env.NowWithSleep() < until.load()) return token.load();
   return absl::AbortedError("the lease is not held by this process");
 }
 
-Task<StatusOr<Lsn>> CheckLease(StoreLoop* loop, HandleId lease) {
-  co_return TokenOfLease(*loop, lease);
+Task<Status> ReturnLease(StoreLoop* loop, HandleId lease) {
+  const std::shared_ptr<LeaseHandle> handle = loop->Find<LeaseHandle>(lease);
+  if (handle != nullptr) co_await handle->object->Release();
+  co_return absl::OkStatus();
 }
 
 Task<Status> PinLease(StoreLoop* loop, HandleId lease, uint64_t thread) {
   std::shared_ptr<LeaseHandle> handle = loop->Find<LeaseHandle>(lease);
   if (handle == nullptr) co_return absl::CancelledError("the lease is closed");
   handle->pinned = true;
+  if (handle->stopped) handle->view->ending = true;
   handle->threads.insert(thread);
   co_return absl::OkStatus();
 }

@@ -42,6 +42,23 @@ struct OpenedConsumer {
   std::shared_ptr<consume::HandlerGate> gate;
 };
 
+// What any thread may know of a lease, while its StoreLoop exists.
+struct LeaseView {
+  explicit LeaseView(env::Env& env) : env(env) {}
+  // kAborted: the lease is not held.
+  [[nodiscard]] StatusOr<Lsn> Token() const;
+
+  env::Env& env;
+  std::atomic<Instant> until;
+  std::atomic<Lsn> token;
+  std::atomic<bool> ending = false;  // a release has begun, or the store waits for one
+};
+
+struct OpenedLease {
+  blocking::HandleId id = 0;
+  std::shared_ptr<LeaseView> view;
+};
+
 // From any thread. It waits for the handle to close, except on the loop.
 void ReleaseHandle(blocking::StoreLoop& loop, blocking::HandleId id);
 
@@ -61,13 +78,13 @@ Task<Status> FailDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer
 Task<Status> StopConsumer(blocking::StoreLoop* loop, blocking::HandleId consumer);
 void ReturnDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer);
 
-Task<StatusOr<blocking::HandleId>> OpenLease(blocking::StoreLoop* loop, std::string name,
-                                             Duration length, SharedGate gate);
-// Both return the fencing token. kAborted: the lease is not held.
+Task<StatusOr<OpenedLease>> OpenLease(blocking::StoreLoop* loop, std::string name, Duration length,
+                                      SharedGate gate);
+// Returns the fencing token.
 Task<StatusOr<Lsn>> AcquireLease(blocking::StoreLoop* loop, blocking::HandleId lease, Duration wait,
                                  blocking::CancelFlag cancel);
-Task<StatusOr<Lsn>> CheckLease(blocking::StoreLoop* loop, blocking::HandleId lease);
-StatusOr<Lsn> TokenOfLease(const blocking::StoreLoop& loop, blocking::HandleId lease);
+// Undoes an AcquireLease() whose caller has left.
+Task<Status> ReturnLease(blocking::StoreLoop* loop, blocking::HandleId lease);
 
 // Closing the store waits for the release of the lease, as for a handler on `thread`.
 Task<Status> PinLease(blocking::StoreLoop* loop, blocking::HandleId lease, uint64_t thread);

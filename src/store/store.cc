@@ -34,22 +34,21 @@ StatusOr<std::vector<std::string>> Handle(const ConsumerHandler& handler,
 
 }  // namespace
 
-BlockingLease::BlockingLease(std::shared_ptr<StoreLoop> loop, uint64_t id)
-    : loop_(std::move(loop)), id_(id) {}
+BlockingLease::BlockingLease(std::shared_ptr<StoreLoop> loop, uint64_t id,
+                             std::shared_ptr<store::LeaseView> view)
+    : loop_(std::move(loop)), id_(id), view_(std::move(view)) {}
 
-BlockingLease::~BlockingLease() { store::ReleaseHandle(*loop_, id_); }
+BlockingLease::~BlockingLease() {
+  view_->ending = true;
+  store::ReleaseHandle(*loop_, id_);
+}
 
 StatusOr<Lsn> BlockingLease::Acquire(Duration wait) {
   return loop_->Run<StatusOr<Lsn>>(
       Late::kNever, [&] { return store::AcquireLease(loop_.get(), id_, wait, NeverCancelled()); });
 }
 
-bool BlockingLease::held() {
-  if (env::IsCallbackThread({loop_.get()}))
-    return !loop_->closed() && store::TokenOfLease(*loop_, id_).ok();
-  auto check = [this] { return store::CheckLease(loop_.get(), id_); };
-  return loop_->Run<StatusOr<Lsn>>(Late::kNever, check).ok();
-}
+bool BlockingLease::held() const { return view_->Token().ok(); }
 
 Store::~Store() { loop_->CloseOrBegin(); }
 
@@ -65,10 +64,10 @@ StatusOr<std::vector<std::string>> Store::Logs() {
       blocking::ops::ListLogs(), [loop = loop_.get()] { return loop->store().Logs(); });
 }
 
-Status Store::DeleteLog(const std::string& name) {
+Status Store::DeleteLog(const std::string& name, bool force) {
   const blocking::Op op = blocking::ops::DeleteLog(name);
-  return loop_->Run<Status>(op,
-                            [loop = loop_.get(), op] { return loop->DeleteLog(op.name, op.gate); });
+  return loop_->Run<Status>(
+      op, [loop = loop_.get(), op, force] { return loop->DeleteLog(op.name, force, op.gate); });
 }
 
 StatusOr<std::unique_ptr<smr::BlockingReplica>> Store::OpenReplica(const std::string& log,
@@ -132,11 +131,12 @@ Status BlockingConsumer::Run(const ConsumerHandler& handler) {
 StatusOr<std::unique_ptr<BlockingLease>> Store::OpenLease(const std::string& name,
                                                           Duration length) {
   const blocking::Op op = blocking::ops::OpenLease(name);
-  auto id = loop_->Run<StatusOr<HandleId>>(op, [loop = loop_.get(), name, length, gate = op.gate] {
-    return store::OpenLease(loop, name, length, gate);
-  });
-  VLOG_RETURN_IF_ERROR(id);
-  return std::make_unique<BlockingLease>(loop_, *id);
+  auto opened = loop_->Run<StatusOr<store::OpenedLease>>(
+      op, [loop = loop_.get(), name, length, gate = op.gate] {
+        return store::OpenLease(loop, name, length, gate);
+      });
+  VLOG_RETURN_IF_ERROR(opened);
+  return std::make_unique<BlockingLease>(loop_, opened->id, opened->view);
 }
 
 StatusOr<std::optional<consume::LeaseHolder>> Store::LeaseHolder(const std::string& name) {

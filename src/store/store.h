@@ -19,23 +19,29 @@
 
 namespace vlog {
 
+namespace store {
+struct LeaseView;
+}  // namespace store
+
 // At most one process holds it at a time. Safe to call from any thread.
 class BlockingLease {
  public:
-  BlockingLease(std::shared_ptr<blocking::StoreLoop> loop, uint64_t id);
+  BlockingLease(std::shared_ptr<blocking::StoreLoop> loop, uint64_t id,
+                std::shared_ptr<store::LeaseView> view);
   BlockingLease(const BlockingLease&) = delete;
   BlockingLease& operator=(const BlockingLease&) = delete;
   ~BlockingLease();  // releases it
 
   // Returns a fencing token, which grows with each holder. The lease is then renewed in the
-  // background. kDeadlineExceeded: another process still holds it.
+  // background. kDeadlineExceeded: another process still holds it, or its log does not answer.
   StatusOr<Lsn> Acquire(Duration wait = Duration::max());
-  // False from the moment at which another process may have acquired it.
-  bool held();
+  // False from the moment at which another process may have acquired it. It never blocks.
+  bool held() const;
 
  private:
   const std::shared_ptr<blocking::StoreLoop> loop_;
   const uint64_t id_;
+  const std::shared_ptr<store::LeaseView> view_;
 };
 
 // Handles one delivery, and returns its outputs. An error or an exception is a failed try.
@@ -94,7 +100,8 @@ class Store {
   StatusOr<std::unique_ptr<blocking::BlockingLog>> OpenLog(const std::string& name,
                                                            bool create = true);
   StatusOr<std::vector<std::string>> Logs();
-  Status DeleteLog(const std::string& name);
+  // kFailedPrecondition: it is the log of a lease that is held, and `force` is not set.
+  Status DeleteLog(const std::string& name, bool force = false);
 
   // Returns when the machine, which is empty before, has caught up. It outlives the replica.
   StatusOr<std::unique_ptr<smr::BlockingReplica>> OpenReplica(

@@ -21,6 +21,7 @@ class StoreHome {
   virtual Status Opened(Status result) { return result; }
   // Ends every wait for other processes, in Open() and later.
   virtual void Interrupt() {}
+  [[nodiscard]] virtual bool runs_node() const { return false; }
   // kUnavailable while the cluster has no quorum.
   virtual Task<Status> CheckAvailable() { co_return absl::OkStatus(); }
   // One attempt of BlockingLog::Swap().

@@ -1,5 +1,6 @@
 #include "store/store_loop.h"
 
+#include "async/cancellation.h"
 #include "env/start_threads.h"
 #include "store/ops.h"
 #include "virtuallog/log_table.h"
@@ -111,8 +112,9 @@ Task<Status> StoreLoop::BeforeCreating(std::string name, SharedGate gate) {
   co_return env::IsTransient(found) ? found : absl::OkStatus();
 }
 
-Task<Status> StoreLoop::DeleteLog(std::string name, SharedGate gate) {
+Task<Status> StoreLoop::DeleteLog(std::string name, bool force, SharedGate gate) {
   virtuallog::DeleteOrder order;
+  order.force = force;
   order.gate = std::move(gate);
   return store_->DeleteLog(std::move(name), std::move(order));
 }
@@ -164,12 +166,16 @@ Task<Status> StoreLoop::AwaitLog(LogSession* session, CancelFlag cancel) {
   co_return call->End(tail.status());
 }
 
-Task<Status> StoreLoop::AwaitEnd() {
+Task<Status> StoreLoop::AwaitEnd(CancelFlag cancel) {
   constexpr Duration kCheckEvery = std::chrono::milliseconds(250);
   while (failure_.ok() && !closing_ && !scheduler().stopping()) {
     for (const auto& [id, handle] : handles_) {
-      if (Status health = handle->health(); !health.ok()) co_return health;
+      // The other copies of the program need this node until they have been upgraded too.
+      const Status health = handle->health();
+      if (!health.ok() && !(home_->runs_node() && HasCause(health, kCauseProgramOutdated)))
+        co_return health;
     }
+    if (cancel != nullptr && *cancel) co_return async::CallCancelled();
     (void)co_await ended_->Wait(scheduler().Now() + kCheckEvery);
   }
   co_return failure_;

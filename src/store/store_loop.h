@@ -154,7 +154,7 @@ class StoreLoop {
   }
   // With a `gate`, a missing log is created.
   Task<StatusOr<HeldSession>> OpenLog(std::string name, SharedGate gate);
-  Task<Status> DeleteLog(std::string name, SharedGate gate);
+  Task<Status> DeleteLog(std::string name, bool force, SharedGate gate);
   // Passes the gate if this log is missing or empty. kCancelled: it is, but the call has ended.
   Task<Status> BeforeCreating(std::string name, SharedGate gate);
   // If a log of this name is open, a new chain of it ends the pauses.
@@ -179,7 +179,9 @@ class StoreLoop {
   // The first two of those steps.
   Task<void> Drain(std::shared_ptr<Handle> handle, uint64_t thread, Instant deadline);
   // Returns when the home or a handle has failed, or with OK when the store is being closed.
-  Task<Status> AwaitEnd();
+  // kCancelled: `cancel` was set before WakeEndWaits().
+  Task<Status> AwaitEnd(CancelFlag cancel = nullptr);
+  void WakeEndWaits() { ended_->NotifyAll(); }
 
  private:
   template <typename R>

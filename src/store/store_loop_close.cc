@@ -211,7 +211,7 @@ Task<Status> StoreLoop::CloseHome() {
   async::TaskGroup closing(scheduler());
   for (auto& [id, handle] : std::exchange(handles_, {}))
     closing.Spawn(CloseNow(id, handle, close_by_));
-  for (auto& [log, session] : sessions_) co_await session.appender->Flush();
+  for (auto& [log, session] : sessions_) (void)co_await session.appender->Flush();
   // A running callback outlasts the timeout, after which every other wait would spin.
   auto enlist = [this](async::Work resume) {
     unclosed_.begin()->second.emplace_back(

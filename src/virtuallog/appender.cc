@@ -1,4 +1,5 @@
 #include "virtuallog/appender.h"
+#include "async/cancellation.h"
 #include "env/inspector.h"
 
 #include <algorithm>
@@ -73,6 +74,14 @@ RecordDone Appender::WithDeadline(Instant deadline, RecordDone done) {
   };
 }
 
+Task<StatusOr<Lsn>> Appender::UnlessCancelled(Task<StatusOr<Lsn>> append) {
+  VLOG_CO_CANCELLABLE(async::Detach(&context_.tasks(), std::move(append), [this, alive = alive_] {
+    if (*alive && core_.conditional()) GiveUp(async::CallCancelled());
+    return async::CancelledInDoubt();
+  }));
+  co_return co_await std::move(append);
+}
+
 Task<StatusOr<Lsn>> Appender::Append(std::string payload) {
   return Append(std::move(payload), Instant::Max());
 }
@@ -83,7 +92,7 @@ Task<StatusOr<Lsn>> Appender::Append(std::string payload, Instant deadline) {
     std::string_view view = payload;
     AppendAll({&view, 1}, RecordDone(std::move(completer)), deadline);
   };
-  return Waiter::Await(context_.env().scheduler(), std::move(start));
+  return UnlessCancelled(Waiter::Await(context_.env().scheduler(), std::move(start)));
 }
 
 Task<StatusOr<Lsn>> Appender::AppendAll(std::vector<std::string> payloads, Instant deadline) {
@@ -92,7 +101,7 @@ Task<StatusOr<Lsn>> Appender::AppendAll(std::vector<std::string> payloads, Insta
     std::vector<std::string_view> views(payloads.begin(), payloads.end());
     AppendAll(views, RecordDone(std::move(completer)), deadline);
   };
-  return Waiter::Await(context_.env().scheduler(), std::move(start));
+  return UnlessCancelled(Waiter::Await(context_.env().scheduler(), std::move(start)));
 }
 
 void Appender::SeeAcknowledged(absl::AnyInvocable<void(RecordRun)> see) {
@@ -279,15 +288,15 @@ void Appender::Deliver() {
   if (core_.all_told()) settled_.NotifyAll();
 }
 
-Task<void> Appender::Flush() {
-  while (!core_.all_told()) {
-    Status waited = co_await settled_.Wait();
-    if (!waited.ok()) break;  // stopping: every open append ends with an answer of its own
-  }
+Task<Status> Appender::Flush() {
+  Status waited;
+  while (waited.ok() && !core_.all_told()) waited = co_await async::WaitOrCancel(&settled_);
+  co_return waited;
 }
 
 Task<void> Appender::Close() {
-  co_await Flush();
+  VLOG_CO_CANCELLABLE(async::Shield(Close()));
+  (void)co_await Flush();  // If the scheduler stops, every open append gets an answer of its own.
   closing_ = true;
   if (watch_) context_.env().scheduler().CancelTimer(*watch_);
   watch_.reset();

@@ -62,8 +62,8 @@ class Appender {
   // whoever needs what he appended has it in memory. In any place between what others append; `see`
   // runs as a `done` does.
   void SeeAcknowledged(absl::AnyInvocable<void(RecordRun)> see);
-  // Waits until every append so far has ended.
-  Task<void> Flush();
+  // Waits until every append so far has ended. kCancelled: the wait has ended before them.
+  Task<Status> Flush();
   // Flush(), and no append is taken any more (kCancelled). What may still be appended is left to
   // the log.
   Task<void> Close();
@@ -92,6 +92,8 @@ class Appender {
   };
 
   RecordDone WithDeadline(Instant deadline, RecordDone done);
+  // Awaits `append`. A cancellation has the effect of a deadline.
+  Task<StatusOr<Lsn>> UnlessCancelled(Task<StatusOr<Lsn>> append);
   void PumpSoon();
   void Pump();
   void PumpAt(Instant when);

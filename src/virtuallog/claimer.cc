@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "async/cancellation.h"
 #include "base/backoff.h"
 #include "virtuallog/reconfigurer.h"
 
@@ -17,6 +18,12 @@ constexpr Duration kRefusedClaimWait = std::chrono::minutes(1);
 std::string OwnerOf(const loglets::LogletFactory& factory, const Segment& segment) {
   StatusOr<loglets::LogletKind*> kind = factory.KindOf(segment.made);
   return kind.ok() && (*kind)->ownable() ? (*kind)->NeedsOf(segment.made.params).owner : "";
+}
+
+Task<Status> RefreshForClaim(LogContext* context, Duration wait) {
+  VLOG_CO_CANCELLABLE(async::Detach(&context->tasks(), RefreshForClaim(context, wait)));
+  co_await context->RefreshWithin(wait);
+  co_return absl::OkStatus();
 }
 
 }  // namespace
@@ -99,10 +106,13 @@ Task<void> Claimer::Claim(Instant deadline) {
   if (!IsClaimable(context_.chain()->last()) && owned_ != context_.chain()->last().index) co_return;
   // An idle process may not have heard that its segment has ended.
   Duration left = deadline - context_.env().scheduler().Now();
-  co_await context_.RefreshWithin(std::min(left, context_.round_trip().Nested(kFirstClaimWait)));
+  const auto caller = co_await boost::asio::this_coro::cancellation_state;
+  left = std::min(left, context_.round_trip().Nested(kFirstClaimWait));
+  (void)co_await RefreshForClaim(&context_, left);
+  if (async::IsCancelled(caller)) co_return;
   if (IsClaimable(context_.chain()->last())) Begin(context_.chain()->last().index);
   while (claiming_) {
-    Status waited = co_await ended_.Wait(deadline);
+    Status waited = co_await async::WaitOrCancel(&ended_, deadline);
     if (!waited.ok()) break;
   }
 }

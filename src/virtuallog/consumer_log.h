@@ -52,6 +52,13 @@ struct ConsumerState {
   PendingOutput pending;
 };
 
+// The holder has not written for a whole lease, by the wall clocks, or it has given up the lock of
+// the directory. `lock_id` is that of the caller's store.
+inline bool IsSilent(const ConsumerState& state, WallTime now, uint64_t lock_id = 0) {
+  const WallTime due{now.unix_millis - state.lease / std::chrono::milliseconds(1)};
+  return state.written < due || (lock_id != 0 && state.lock_id != lock_id);
+}
+
 // Added to the `source_born` of a restored cursor that may be ahead of its handler's effects. No
 // log gets so high, so the consumer stops until it is sought. Until then the cursor holds trims
 // back.

@@ -53,6 +53,8 @@ struct DeleteOrder {
   // Asked once it is known which log is meant. False: nothing is deleted, with kCancelled.
   std::function<bool()> is_wanted = {};
   SharedGate gate = {};
+  bool force = false;    // also the log of a lease that is held
+  uint64_t lock_id = 0;  // the store sets it to LogStore::lock_id()
 };
 
 }  // namespace vlog::virtuallog

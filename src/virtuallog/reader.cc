@@ -1,4 +1,4 @@
-#include "virtuallog/reader.h"
+#include "virtuallog/reader_impl.h"
 
 #include <algorithm>
 #include "async/timer.h"
@@ -15,13 +15,6 @@ namespace {
 // Without anything new for so long the tail is checked; doubles while all stays quiet.
 constexpr Duration kReadTimeout = std::chrono::milliseconds(300);
 constexpr Duration kMaxReadTimeout = std::chrono::seconds(5);
-
-constexpr Duration kLeastTransferTime = std::chrono::seconds(2);
-
-Status StillInTransfer() {
-  return absl::UnavailableError(
-      "the records have not arrived by the deadline; read again to continue");
-}
 
 // A reader may have helped with a seal or a write of the chain, but reading has no outcome that
 // could be unknown to its caller.
@@ -44,7 +37,12 @@ class Reading {
 
 }  // namespace
 
-struct Reader::Transfer {
+Status StillInTransfer() {
+  return absl::UnavailableError(
+      "the records have not arrived by the deadline; read again to continue");
+}
+
+struct Reader::Impl::Transfer {
   Transfer(async::Scheduler& scheduler, std::shared_ptr<loglets::Loglet> loglet, Offset from)
       : loglet(std::move(loglet)),
         from(from),
@@ -64,8 +62,8 @@ struct Reader::Transfer {
   async::Event ended;
 };
 
-Task<StatusOr<loglets::ReadResult>> Reader::ReadLoglet(std::shared_ptr<loglets::Loglet> loglet,
-                                                       Offset from, Offset to) {
+Task<StatusOr<loglets::ReadResult>> Reader::Impl::ReadLoglet(
+    std::shared_ptr<loglets::Loglet> loglet, Offset from, Offset to) {
   std::shared_ptr<Transfer> transfer = std::exchange(transfer_, nullptr);
   if (transfer == nullptr || transfer->loglet != loglet || transfer->from != from ||
       from < loglet->TrimHint()) {
@@ -83,14 +81,8 @@ Task<StatusOr<loglets::ReadResult>> Reader::ReadLoglet(std::shared_ptr<loglets::
   co_return StillInTransfer();
 }
 
-Task<StatusOr<ReadItem>> Reader::Next(Instant deadline) { return Read(deadline, deadline); }
-
-Task<StatusOr<ReadItem>> Reader::Fetch(Instant deadline) { return Read(deadline, Instant::Max()); }
-
-Task<StatusOr<ReadItem>> Reader::Read(Instant deadline, Instant transfer_deadline) {
+Task<StatusOr<ReadItem>> Reader::Impl::Read(Instant deadline, Instant transfer_deadline) {
   transfer_deadline_ = transfer_deadline;
-  stops_waiting_ = false;
-  Reading reading(reading_);
   if (checks_trims_ && trim_check_ == nullptr && !context_.closing())
     trim_check_ = TrimCheck::Begin(context_, next_, started_at_);
   for (;;) {
@@ -108,43 +100,34 @@ Task<StatusOr<ReadItem>> Reader::Read(Instant deadline, Instant transfer_deadlin
       }
     }
     if (tried->has_value()) co_return **std::move(tried);
-    if (!behind_since_ && context_.env().scheduler().Now() >= deadline)
+    if (stops_waiting_ || (!behind_since_ && context_.env().scheduler().Now() >= deadline))
       co_return TimedOut("no record to read before the deadline");
   }
 }
 
-Status Reader::TimedOut(const char* otherwise) const {
+Status Reader::Impl::TimedOut(const char* otherwise) const {
   const std::string repair = shows_hidden_ ? "" : DescribeRepairAt(context_, next_);
   return absl::DeadlineExceededError(repair.empty() ? otherwise : repair);
 }
 
-Task<Status> Reader::AwaitMore(Instant deadline) {
-  stops_waiting_ = false;
-  Reading reading(reading_);
+Task<StatusOr<ReadItem>> Reader::Impl::Look(Instant deadline) {
   for (;;) {
     StatusOr<std::optional<ReadItem>> tried = co_await TryNext(deadline, What::kLook);
     if (!tried.ok()) co_return ForCaller(tried.status());
-    if (tried->has_value()) co_return absl::OkStatus();
+    if (tried->has_value()) co_return ReadItem();
     if (stops_waiting_ || context_.env().scheduler().Now() >= deadline)
       co_return TimedOut("no new record before the deadline");
   }
 }
 
-void Reader::StopWaiting() {
+void Reader::Impl::StopWaiting() {
   stops_waiting_ = true;
   if (repair_pause_ > Duration(0)) context_.news().NotifyAll();
   if (ahead_ != nullptr) ahead_->changed().NotifyAll();
   if (const auto loglet = std::exchange(polled_, {}).lock()) loglet->EndWaits();
 }
 
-void Reader::SkipTo(Lsn to) {
-  VLOG_CHECK(to >= next_, "a reader never goes back");
-  VLOG_CHECK(!reading_, "whoever reads would take what it finds for what follows there");
-  if (to > next_) quiet_since_ = behind_since_ = std::nullopt;
-  next_ = to;
-}
-
-Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What what) {
+Task<StatusOr<std::optional<ReadItem>>> Reader::Impl::TryNext(Instant deadline, What what) {
   std::shared_ptr<const Chain> chain = context_.chain();
   const std::optional<Instant> behind_since = std::exchange(behind_since_, std::nullopt);
   if (chain->deleted()) co_return context_.Deleted();
@@ -172,6 +155,7 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   if (*opened == nullptr) opened = co_await context_.Open(segment);
   VLOG_CO_RETURN_IF_ERROR(opened);
   std::shared_ptr<loglets::Loglet> loglet = *opened;
+  read_from_ = loglet;
   // The chain's end counts, never a closed loglet's own tail (protocols 4.3).
   std::optional<Lsn> end = chain->EndOf(segment.index);
   Offset limit = end ? Offset(*end - segment.base) : loglet->TailHint();
@@ -227,7 +211,7 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   co_return std::optional<ReadItem>();
 }
 
-Task<Status> Reader::AwaitPush(Instant deadline, bool behind) {
+Task<Status> Reader::Impl::AwaitPush(Instant deadline, bool behind) {
   if (behind) {
     const Instant urge_at = ahead_->Urge(*behind_since_);
     if (!ahead_->subscribed()) co_return absl::OkStatus();
@@ -242,8 +226,8 @@ Task<Status> Reader::AwaitPush(Instant deadline, bool behind) {
   co_return absl::OkStatus();
 }
 
-Task<Status> Reader::Poll(std::shared_ptr<loglets::Loglet> loglet, Segment segment,
-                          Instant deadline) {
+Task<Status> Reader::Impl::Poll(std::shared_ptr<loglets::Loglet> loglet, Segment segment,
+                                Instant deadline) {
   const Offset at(next_ - segment.base);
   Instant now = context_.env().scheduler().Now();
   if (!quiet_since_) {
@@ -266,7 +250,7 @@ Task<Status> Reader::Poll(std::shared_ptr<loglets::Loglet> loglet, Segment segme
   co_return absl::OkStatus();
 }
 
-Task<Status> Reader::LookAgain(std::shared_ptr<loglets::Loglet> loglet, Segment segment) {
+Task<Status> Reader::Impl::LookAgain(std::shared_ptr<loglets::Loglet> loglet, Segment segment) {
   quiet_since_ = context_.env().scheduler().Now();
   patience_ = std::min(2 * patience_, kMaxReadTimeout);
   context_.RefreshSoon();
@@ -287,13 +271,13 @@ Task<Status> Reader::LookAgain(std::shared_ptr<loglets::Loglet> loglet, Segment 
   co_return absl::IsUnavailable(helped) ? absl::OkStatus() : helped;
 }
 
-Lsn Reader::LogletsFrom(const Chain& chain) const {
+Lsn Reader::Impl::LogletsFrom(const Chain& chain) const {
   const Keeping* keeping = chain.keeping();
   if (keeping == nullptr) return chain.first_lsn();
   return std::max({chain.first_lsn(), keeping->evicted, loglets_only_ ? Lsn() : keeping->floor});
 }
 
-Task<StatusOr<std::optional<ReadItem>>> Reader::ReadArchive() {
+Task<StatusOr<std::optional<ReadItem>>> Reader::Impl::ReadArchive() {
   Version known = context_.version();
   KeepRequest request;
   request.from = next_;
@@ -323,9 +307,8 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::ReadArchive() {
   co_return std::optional<ReadItem>(std::move(item));
 }
 
-Task<StatusOr<std::optional<ReadItem>>> Reader::ReadSegment(std::shared_ptr<loglets::Loglet> loglet,
-                                                            Segment segment, Offset limit,
-                                                            bool only_gap) {
+Task<StatusOr<std::optional<ReadItem>>> Reader::Impl::ReadSegment(
+    std::shared_ptr<loglets::Loglet> loglet, Segment segment, Offset limit, bool only_gap) {
   Offset at(next_ - segment.base);
   StatusOr<loglets::ReadResult> read = co_await ReadLoglet(loglet, at, limit);
   if (absl::IsOutOfRange(read.status())) {
@@ -352,8 +335,8 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::ReadSegment(std::shared_ptr<logl
   co_return std::optional(TakeBatches(std::move(read->batches), segment, limit));
 }
 
-ReadItem Reader::TakeBatches(std::vector<loglets::StoredBatch> batches, const Segment& segment,
-                             Offset limit) {
+ReadItem Reader::Impl::TakeBatches(std::vector<loglets::StoredBatch> batches,
+                                   const Segment& segment, Offset limit) {
   const Lsn base = segment.base;
   ReadItem item;
   item.runs.reserve(batches.size());
@@ -379,7 +362,7 @@ ReadItem Reader::TakeBatches(std::vector<loglets::StoredBatch> batches, const Se
   return item;
 }
 
-ReadItem Reader::TakeGap(Lsn end, Gap::Why why) {
+ReadItem Reader::Impl::TakeGap(Lsn end, Gap::Why why) {
   ReadItem item;
   item.gap = Gap{next_, end, why};
   next_ = end;

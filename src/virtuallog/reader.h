@@ -2,6 +2,7 @@
 #ifndef VLOG_VIRTUALLOG_READER_H_
 #define VLOG_VIRTUALLOG_READER_H_
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,9 +11,6 @@
 #include "virtuallog/record_run.h"
 
 namespace vlog::virtuallog {
-
-class ReadAhead;
-class TrimCheck;
 
 // Positions that cannot be read: [begin, end).
 struct Gap {
@@ -37,18 +35,16 @@ class Reader {
  public:
   // With `loglets_only`, for the archiver: records that are trimmed but not evicted are shown, and
   // evicted ones are a gap.
-  Reader(LogContext& context, Reconfigurer& reconfigurer, Lsn from, bool loglets_only = false)
-      : context_(context),
-        reconfigurer_(reconfigurer),
-        next_(from),
-        loglets_only_(loglets_only),
-        shows_hidden_(loglets_only),
-        checks_trims_(!loglets_only) {}
+  Reader(LogContext& context, Reconfigurer& reconfigurer, Lsn from, bool loglets_only = false);
+  Reader(const Reader&) = delete;
+  Reader& operator=(const Reader&) = delete;
+  ~Reader();
 
   // What follows, beginning at position(); waits for it. kDeadlineExceeded: nothing by then.
   // kFailedPrecondition: the log has ended and all of it was read. kNotFound: it was deleted.
   // kUnavailable: try again. kDataLoss: an object of the archive is missing or corrupt.
-  // kPermissionDenied: the client may not read this log. kCancelled: the log is closed.
+  // kPermissionDenied: the client may not read this log. kCancelled: the log is closed, or
+  // the call was cancelled and has consumed nothing.
   // A read gets at least two seconds. If it outlasts those and the deadline, the result is
   // kUnavailable, and the next call takes up the same read.
   Task<StatusOr<ReadItem>> Next(Instant deadline = Instant::Max());
@@ -60,79 +56,30 @@ class Reader {
   // Ends the AwaitMore() that is under way with kDeadlineExceeded: at once if the loglet pushes its
   // records or can end its waits, and otherwise within 200 ms.
   void StopWaiting();
-  Lsn position() const { return next_; }
+  Lsn position() const;
   // Goes on at `to`: whoever asks for it has what lies below. REQUIRES: to >= position(); neither
   // Next() nor AwaitMore() is under way, which would take what they find for what follows here.
   void SkipTo(Lsn to);
   // About this many bytes of payload are read at once.
-  void set_read_bytes(size_t bytes) { read_bytes_ = bytes; }
+  void set_read_bytes(size_t bytes);
   // The caller will stop at about this position, so little is read ahead beyond it.
-  void set_expected_end(Lsn end) { expected_end_ = end; }
+  void set_expected_end(Lsn end);
   // It goes on for an earlier reader of the caller, so its first read does not check for trims.
-  void set_continues() { checks_trims_ = false; }
+  void set_continues();
   // Internal; see SharedLog::NewUncheckedReader().
-  void set_unchecked() {
-    checks_trims_ = false;
-    shows_hidden_ = true;
-  }
+  void set_unchecked();
 
  private:
-  // Only looking it returns an empty item instead of what it would read.
-  enum class What { kRead, kLook };
-  struct Transfer;
-  Task<StatusOr<ReadItem>> Read(Instant deadline, Instant transfer_deadline);
-  Task<StatusOr<loglets::ReadResult>> ReadLoglet(std::shared_ptr<loglets::Loglet> loglet,
-                                                 Offset from, Offset to);
-  Task<StatusOr<std::optional<ReadItem>>> TryNext(Instant deadline, What what);
-  // At a hidden record: its gap if it is lost, and otherwise nothing after a wait for the chain.
-  // Without `loglet` it only waits.
-  Task<StatusOr<std::optional<ReadItem>>> AwaitRepair(std::shared_ptr<loglets::Loglet> loglet,
-                                                      Segment segment, Instant deadline, What what);
-  // The error of a wait that has timed out.
-  Status TimedOut(const char* otherwise) const;
-  // `behind`: the next record is known to be committed.
-  Task<Status> AwaitPush(Instant deadline, bool behind);
-  // Waits for the tail without a subscription.
-  Task<Status> Poll(std::shared_ptr<loglets::Loglet> loglet, Segment segment, Instant deadline);
-  ReadItem TakeBatches(std::vector<loglets::StoredBatch> batches, const Segment& segment,
-                       Offset limit);
-  // These two return no item if the chain has moved on, so that the caller decides again.
-  Task<StatusOr<std::optional<ReadItem>>> ReadSegment(std::shared_ptr<loglets::Loglet> loglet,
-                                                      Segment segment, Offset limit,
-                                                      bool only_gap = false);
-  Task<StatusOr<std::optional<ReadItem>>> ReadArchive();
-  // Below it, the chain says that the loglets are not to be read.
-  Lsn LogletsFrom(const Chain& chain) const;
-  // Nothing came for a while: asks the log servers what the tail is, for no news of it may reach
-  // anybody any more when its sequencer is gone.
-  Task<Status> LookAgain(std::shared_ptr<loglets::Loglet> loglet, Segment segment);
-  ReadItem TakeGap(Lsn end, Gap::Why why);
+  class Impl;
+  struct Pending;
+  // Without `transfer_deadline` it only looks.
+  Task<StatusOr<ReadItem>> Call(Instant deadline, std::optional<Instant> transfer_deadline);
+  // Ends `pending_`. None: it has found nothing that this call can return.
+  std::optional<StatusOr<ReadItem>> TakeUp(bool looks);
 
-  LogContext& context_;
-  Reconfigurer& reconfigurer_;
-  Lsn next_;
-  bool loglets_only_;
-  bool shows_hidden_;
-  bool checks_trims_;  // before it returns its first record
-  Instant started_at_ = context_.env().scheduler().Now();
-  std::shared_ptr<TrimCheck> trim_check_;
-  Duration repair_pause_{0};  // between two looks at the replicas, while the next record is hidden
-  Instant repair_look_at_;
-  Version repair_version_;                  // of the chain at the last of them
-  env::Retry retry_ = context_.NewRetry();  // of the archive
-  size_t read_bytes_ = 1 << 20;
-  // While nothing comes: since when, or since the tail was checked; and until the next check.
-  std::optional<Instant> quiet_since_;
-  Duration patience_{0};
-  Instant transfer_deadline_;
-  std::shared_ptr<Transfer> transfer_;  // that has outlasted its call
-  bool reading_ = false;                // Next() or AwaitMore() is under way
-  Lsn expected_end_{UINT64_MAX};
-  std::shared_ptr<ReadAhead> ahead_;     // null until it meets a loglet that pushes
-  std::optional<Instant> behind_since_;  // while a committed record is being pushed
-  bool check_failed_ = false;            // its own last tail check
-  bool stops_waiting_ = false;
-  std::weak_ptr<loglets::Loglet> polled_;  // in the last wait without a subscription
+  std::shared_ptr<Impl> impl_;
+  std::shared_ptr<Pending> pending_;  // the read of a call that can be, or was, cancelled
+  bool in_call_ = false;
 };
 
 }  // namespace vlog::virtuallog

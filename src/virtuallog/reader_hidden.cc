@@ -3,7 +3,7 @@
 
 #include "base/backoff.h"
 #include "virtuallog/hidden_records.h"
-#include "virtuallog/reader.h"
+#include "virtuallog/reader_impl.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -13,9 +13,8 @@ constexpr Backoff kRepairLook{std::chrono::milliseconds(300), std::chrono::secon
 
 }  // namespace
 
-Task<StatusOr<std::optional<ReadItem>>> Reader::AwaitRepair(std::shared_ptr<loglets::Loglet> loglet,
-                                                            Segment segment, Instant deadline,
-                                                            What what) {
+Task<StatusOr<std::optional<ReadItem>>> Reader::Impl::AwaitRepair(
+    std::shared_ptr<loglets::Loglet> loglet, Segment segment, Instant deadline, What what) {
   if (loglet != nullptr) {
     const Lsn position = next_;
     StatusOr<std::optional<ReadItem>> gap =

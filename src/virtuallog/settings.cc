@@ -44,7 +44,7 @@ Status CheckSetting(const Chain& chain, const Condition& condition) {
 Task<StatusOr<KeepReply>> AskToSet(LogContext* context, std::shared_ptr<KeepRequest> request) {
   Condition& condition = request->condition;
   const async::Scheduler& scheduler = context->env().scheduler();
-  const Instant until = condition.gate != nullptr
+  const Instant until = condition.gate != nullptr && condition.gate->retry_until != Instant::Max()
                             ? condition.gate->retry_until
                             : scheduler.Now() + context->round_trip().Operation(kSettingTime);
   env::Retry retry(context->env());

@@ -1,6 +1,7 @@
 // The calls of a log for retention and its archive.
 #include <algorithm>
 
+#include "async/cancellation.h"
 #include "base/effect_gate.h"
 #include "metastore/metastore.h"
 #include "virtuallog/restored_quorum.h"
@@ -50,6 +51,10 @@ Task<Status> SharedLog::SetArchive(ArchiveOptions options, bool force) {
 }
 
 Task<Status> SharedLog::ChangeSettings(std::shared_ptr<KeepRequest> request) {
+  VLOG_CO_CANCELLABLE(async::DetachChange(&tasks(), [&](SharedGate gate) {
+    request->condition.gate = std::move(gate);
+    return ChangeSettings(request);
+  }));
   const StatusOr<KeepReply> reply = co_await AskToSet(&context_, request);
   VLOG_CO_RETURN_IF_ERROR(reply);
   const Status seen = co_await context_.Refresh();
@@ -66,6 +71,7 @@ Task<StatusOr<KeepReply>> SharedLog::AskKeeper(KeepRequest request) {
 }
 
 Task<StatusOr<Lsn>> SharedLog::LsnAt(WallTime time) {
+  VLOG_CO_CANCELLABLE(async::Detach(&tasks(), LsnAt(time)));
   StatusOr<Lsn> first = co_await TrimPoint();
   VLOG_CO_RETURN_IF_ERROR(first);
   Status fresh = co_await context_.Look();
@@ -88,6 +94,8 @@ Task<StatusOr<Lsn>> SharedLog::ArchiveNow(std::function<void(Lsn archived, Lsn t
 }
 
 Task<StatusOr<Lsn>> SharedLog::ArchiveNow(std::function<void(Lsn, Lsn)> progress, SharedGate gate) {
+  auto apart = [&](SharedGate own) { return ArchiveNow(std::move(progress), std::move(own)); };
+  VLOG_CO_CANCELLABLE(async::DetachChange(&tasks(), apart, gate));
   StatusOr<Lsn> tail = co_await CheckTail();
   VLOG_CO_RETURN_IF_ERROR(tail);
   const Status wanted = PassGate(gate);

@@ -48,6 +48,11 @@ class Embedding(manual.TestCase):
         output = self.shell(manual.script("docs/develop/embedded_nodes.md", "Embedded nodes"))
         self.assertCountEqual(re.findall(r"start number (\d)", output), "12345")
 
+    def test_the_service(self) -> None:
+        output = self.shell(manual.script("docs/develop/services.md", "Run it"))
+        self.assertEqual([line for line in output.splitlines() if "node" not in line],
+                         ["70 left", "70", "100", "100", "100", "enabled", "75 left"])
+
     def test_python(self) -> None:
         (self.folder / "docs").symlink_to(manual.ROOT / "docs")
         self.environment.update(PYTHONPATH=str(manual.ROOT / "python"), PYTHONDONTWRITEBYTECODE="1",

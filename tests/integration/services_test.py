@@ -42,13 +42,9 @@ class Services(embedding_rig.Rig):
 
     def test_the_recipes(self):
         self.secure(3)
-        self.assertEqual({each.stem for each in RECIPES.glob("*.py")}, {"retries", "local_reads", "one_task", "producer"})
-        self.assertEqual(self.output("retries"), "b'1'\nb'1'\nb'2'\n")
+        self.assertEqual({each.stem for each in RECIPES.glob("*.py")}, {"local_reads", "producer"})
         self.assertEqual(self.output("local_reads"), "b'blue'\nb'green'\n")
         store = self.connect()
-        self.assertIn("page 2", self.output("one_task"))
-        with store.lease("reports"):
-            self.assertIn("skipped; the holder is LeaseHolder(process=", self.output("one_task"))
         lines = [b"%d\n" % i for i in range(50_000)]
         pathlib.Path(self.path("lines")).write_bytes(b"".join(lines))
         log, first = store.log("lines"), self.recipe("producer", "lines")
@@ -58,6 +54,63 @@ class Services(embedding_rig.Rig):
         self.recipe("producer", "lines").wait()
         self.assertEqual(self.output("producer", "lines"), "50000 lines\n")
         self.assertEqual([record.data for record in log.read()], lines)
+
+    def test_the_inventory_survives_kills_pauses_and_an_early_enable(self):
+        addresses = [f"127.0.0.1:{port}" for port in fixture.free_ports(6)]
+        peers = ",".join(f"{n + 1}={address}" for n, address in enumerate(addresses[3:]))
+        inventory = fixture.program("example-inventory")
+
+        def serve(n, version, *flags):
+            return self.spawn(inventory, "serve", addresses[n], version, n + 1, peers, *flags)
+
+        def answer(client):
+            self.assertEqual(client.wait(), 0, client.said())
+            return client.said().strip()
+
+        def begin(command, to=",".join(addresses[:3])):
+            return self.spawn(inventory, "send", to, command)
+
+        # A server that still waits for its peers stops too.
+        first = serve(0, 0, "--init")
+        first.await_text("node 1: ")
+        self.assertEqual(first.stop(signal.SIGTERM), 0, first.said())
+        servers = [serve(0, 0), serve(1, 0, "--init"), serve(2, 0, "--init")]
+        self.assertEqual(answer(begin("take bolts 1")), "99 left")
+        clients = [begin("take bolts 1") for _ in range(20)]
+        servers[0].stop()
+        servers[0] = serve(0, 1)
+        servers[1].process.send_signal(signal.SIGSTOP)
+        clients += [begin("take bolts 1") for _ in range(20)]
+        self.assertCountEqual([answer(each) for each in clients], [f"{left} left" for left in range(59, 99)])
+        servers[1].process.send_signal(signal.SIGCONT)
+        self.assertEqual(answer(begin("take nuts 95")), "5 left")
+        poll(lambda: answer(begin("stock nuts")) == "105", lambda: "the nuts were not restocked")
+
+        self.assertEqual(answer(begin("return bolts 1")), "invalid")
+        self.assertEqual(answer(begin("enable", addresses[0])), "enabled")
+        self.assertEqual(servers[1].stop(signal.SIGTERM), 0, servers[1].said())
+        servers[1] = serve(1, 0)
+        servers[2].stop()
+        self.assertEqual(answer(begin("return bolts 1")), "60 left")
+        for server in servers[:2]:
+            self.assertEqual(server.stop(signal.SIGTERM), 0, server.said())
+
+    def test_the_command_of_a_session_is_shown_as_any_other(self):
+        directory = self.path("data")
+        with vl.open(directory) as store:
+            replica = store.replica("counter", Counter(), SESSIONS)
+            replica.propose_once(replica.open_session(), 1, b"7")
+        self.assertIn('"command":{"text":"7"}', self.vlog("--dir", directory, "--log", "counter", "read", "--format", "json"))
+
+    def test_a_held_lease_is_deleted_only_by_force(self):
+        self.secure(1)
+        store = self.connect()
+        with store.lease("a", length=3600), store.lease("b", length=3600):
+            self.assertRaisesRegex(vl.NotDone, "holds the lease", store.delete, "a.lease")
+            self.assertIn("--force", self.run_vlog("delete", "b.lease", "--yes", code=1).stderr)
+            store.delete("a.lease", force=True)
+            self.vlog("delete", "b.lease", "--yes", "--force")
+        self.assertEqual(store.logs(), [])
 
     def test_a_python_service_gets_sessions_through_adopt_and_keeps_them(self):
         directory = self.path("data")

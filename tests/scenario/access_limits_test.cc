@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "admin/node_wire.h"
+#include "consume/lease.h"
 #include "scenario/access_world.h"
 
 namespace vlog::testing::access_limits_test {
@@ -117,6 +118,57 @@ TEST_CASE("Limits: throttled writers leave the shared budget to others") {
   CHECK(unlimited == 10);
   CHECK(throttled <= 4);
   for (const auto& each : writers) each->env->Crash();
+}
+
+TEST_CASE("Limits: a client keeps its lease while its other appends wait for its rate") {
+  AccessWorld world(1, 1);
+  // With little memory, the node stops reading the client's connections.
+  const bool little_memory = GENERATE(false, true);
+  const int megabytes = GENERATE(2, 30);
+  CAPTURE(little_memory, megabytes);
+  world.nodes.Crash(1);
+  if (little_memory) {
+    world.nodes.SetSetting("limits-in-flight", "32MiB");
+    world.nodes.SetSetting("limits-client-in-flight", "8MiB");
+  }
+  world.nodes.Start(1);
+  REQUIRE(world.nodes.AwaitJoined());
+  AccessChange change;
+  change.rates = {{"client/bulk", 200'000, 0}};
+  REQUIRE(world.Change(*world.Operator("ann"), std::move(change)).ok());
+  auto bulk = world.Client("bulk");
+  const auto lease = *bulk->Run(consume::Lease::Open(*bulk->cluster, "job", seconds(2)));
+  REQUIRE(bulk->Run(lease->Acquire()).ok());
+  std::vector<std::unique_ptr<virtuallog::Appender>> appenders;
+  for (int log = 0; log < 10; ++log) {
+    appenders.push_back(
+        (*bulk->Run(bulk->cluster->OpenOrCreateLog(std::to_string(log))))->NewAppender());
+  }
+  const Instant began = world.nodes.world.now();
+  int waiting = 0;
+  for (; waiting < 100 * megabytes; ++waiting) {
+    appenders[waiting % 10]->Append(std::string(10'000, 'x'),
+                                    [&waiting](const StatusOr<Lsn>& at) { waiting -= at.ok(); });
+  }
+  world.nodes.world.RunUntil([&] { return waiting == 0 || !lease->held(); }, began + seconds(200));
+  CHECK(lease->held());
+  CHECK(waiting == 0);
+  CHECK(world.nodes.world.now() - began > seconds(4 * megabytes));
+  bulk->env->Crash();
+}
+
+TEST_CASE("Limits: records that imitate a lease's keep to the rate") {
+  AccessWorld world(1, 1);
+  AccessChange change;
+  change.rates = {{"client/greedy", 10'000, 0}};
+  REQUIRE(world.Change(*world.Operator("ann"), std::move(change)).ok());
+  auto greedy = world.Client("greedy");
+  const auto appender = (*greedy->Run(greedy->cluster->OpenOrCreateLog("a")))->NewAppender();
+  const std::string record = virtuallog::EncodeState({}) + std::string(900, 'x');
+  const Instant began = world.nodes.world.now();
+  for (int i = 0; i < 100; ++i) REQUIRE(greedy->Run(appender->Append(record)).ok());
+  CHECK(world.nodes.world.now() - began > seconds(10));
+  greedy->env->Crash();
 }
 
 TEST_CASE("Limits: one name has so many connections to a node, whatever they call themselves") {

@@ -15,7 +15,7 @@ RULES = {
     "co-await-macro": "No co_await in the arguments of an ALLCAPS macro or in a GNU ({...}).",
     "co-spawn-detached": "No co_spawn with detached: exceptions would vanish.",
     "co-spawn-outside-async": "co_spawn only in src/async/ and src/env/; else TaskGroup::Spawn.",
-    "awaitable-operators": "No awaitable_operators: a || b waits for the loser.",
+    "awaitable-operators": "No awaitable_operators inside the library, whose internal waits ignore cancellation.",
     "coroutine-reference-parameter":
         "A function that returns Task<> takes no const T&, T&&, string_view or span.",
 }
@@ -26,6 +26,8 @@ _MACRO_NAME = re.compile(r"[A-Z][A-Z0-9_]+\Z")
 _CO_SPAWN = re.compile(r"\bco_spawn\b")
 _DETACHED = re.compile(r"\basio\s*(?:::|/)\s*detached\b")
 _OPERATORS = re.compile(r"\bawaitable_operators\b")
+# These files stand on the caller's side of the library, where calls can be cancelled.
+_APPLICATIONS = ("docs/examples/", "tests/integration/asio_member_test.cc", "tests/scenario/cancellation_test.cc")
 
 _LAMBDA = "a lambda in an expression with {} is destroyed twice by g++ 12 (write a named " \
     "function with parameters, or name the lambda on a line of its own)"
@@ -40,16 +42,15 @@ def check(tree):
         if _CO_WORD.search(code):
             yield from _check_expressions(file)
             yield from _check_co_spawn(file)
-        for match in _OPERATORS.finditer(code):
+        for match in () if file.path.startswith(_APPLICATIONS) else _OPERATORS.finditer(code):
             yield file.finding_at(match.start(), "awaitable-operators",
                                   "a || b waits for the loser (give the Env call a deadline)")
         yield from _check_parameters(file)
 
 
 def _check_co_spawn(file):
-    # The examples show the caller's side: a program spawns its own first coroutine. Under cmake/
-    # stands what is only compiled for others.
-    if not file.path.startswith(("src/async/", "src/env/", "docs/examples/", "cmake/")):
+    # A program spawns its own first coroutine. Under cmake/ stands what is only compiled for others.
+    if not file.path.startswith(("src/async/", "src/env/", "cmake/", *_APPLICATIONS)):
         for match in _CO_SPAWN.finditer(file.code):
             yield file.finding_at(match.start(), "co-spawn-outside-async",
                                   "co_spawn outside src/async/ and src/env/ (use TaskGroup::Spawn)")

@@ -5,6 +5,7 @@
 #include "commands.h"
 #include "exit_code.h"
 #include "input.h"
+#include "virtuallog/consumer_log.h"
 
 namespace vlog::cli {
 namespace {
@@ -69,6 +70,8 @@ Task<int> DeleteLog(Shell& shell, DeleteArguments arguments) {
   if (chain != nullptr) arguments.order.born = chain->born();  // the log that was confirmed
   Status deleted = co_await DeleteNow(shell, std::move(arguments));
   if (absl::IsNotFound(deleted)) co_return Fail(log.ok() ? deleted : log.status());
+  if (absl::IsFailedPrecondition(deleted) && name.ends_with(virtuallog::kLeaseSuffix))
+    co_return Fail(deleted, "'vlog leases' shows the holder; to force it, add --force");
   if (!deleted.ok()) co_return Fail(deleted, kDeleteAgain);
   if (!log.ok()) Say("the log '" + name + "' was already deleted");
   if (chain != nullptr && chain->archive() != nullptr) SayTableStays(*chain->archive());

@@ -2,6 +2,7 @@
 
 #include "absl/strings/escaping.h"
 #include "smr/record.h"
+#include "smr/session_table.h"
 
 namespace vlog::cli {
 
@@ -36,7 +37,10 @@ bool RecordWriter::Write(Lsn lsn, std::string_view record, size_t most, std::str
     if (kind == smr::RecordKind::kCommand) {
       in_command_ = true;
       *out += ",\"command\":{";
-      Open(ours->body, out);
+      Open(ours->body.starts_with(smr::kSessionPrefix)
+               ? smr::InnerCommandOf(ours->body).value_or(ours->body)
+               : ours->body,
+           out);
       return false;
     }
   }

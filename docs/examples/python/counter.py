@@ -1,5 +1,6 @@
 """A replicated counter: counter.py [DIRECTORY], or three times counter.py ID PEERS [--init]"""
 
+import contextlib
 import sys
 
 import virtuallog as vl
@@ -29,8 +30,9 @@ def count_in_a_directory(directory: str) -> None:
 
 def count_as_a_member(id: int, peers: str, init: bool) -> None:
     with vl.member(id, peers, f"data{id}", init=init) as store:
-        replica = store.replica("counter", Counter())
-        print("start number", replica.propose(b"started").decode(), flush=True)
+        with contextlib.suppress(vl.ProgramOutdated):
+            replica = store.replica("counter", Counter())
+            print("start number", replica.propose(b"started").decode(), flush=True)
         store.wait()  # the other copies need this node
 
 

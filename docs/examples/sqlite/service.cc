@@ -51,7 +51,10 @@ int main(int argc, char** argv) try {
     throw std::runtime_error("only member 1 of a new service can import");
   if (!source.empty()) Must(bank.Import(source));
   while (!founds && founded->Tail().value() == vlog::Lsn()) usleep(100'000);
-  const auto replica = member->OpenReplica("bank", bank).value();
+  auto opened = member->OpenReplica("bank", bank);
+  // The upgraded members still need this node.
+  if (vlog::HasCause(opened.status(), vlog::kCauseProgramOutdated)) Must(member->Wait());
+  const auto replica = std::move(opened).value();
   if (founds) Must(replica->MakeImage());
   if (founds) Must(founded->Append("yes").status());
 

@@ -250,7 +250,11 @@ def main() -> None:
             bank.import_from(given.source)
         if not founds:
             next(founded.follow(0))
-        replica = store.replica("bank", bank)
+        try:
+            replica = store.replica("bank", bank)
+        except vl.ProgramOutdated:
+            store.wait()  # The upgraded members still need this node.
+            raise
         if founds:
             replica.snapshot()
             founded.append(b"yes")
