@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 from . import _errors, _ffi
 from ._pending import Pending, Session, json_of, lsn_of
 
-_LEAST_OPEN_WAIT = 3.0  # for the lease's log, even with a shorter timeout
+_LEAST_OPEN_WAIT = 1.0  # for the lease's log, even with a shorter timeout
 _numbers = itertools.count()
 
 

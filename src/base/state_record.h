@@ -35,13 +35,16 @@ inline std::optional<StateProgress> ProgressOfState(std::string_view record) {
   return in.ok() ? std::optional(StateProgress(holder, cursor)) : std::nullopt;
 }
 
-inline constexpr size_t kLargestSmallState = 2048;
-
-// The same for a batch with one small record, before which a loglet type puts only a few bytes.
-inline std::optional<StateProgress> ProgressOfSmallState(std::string_view batch) {
-  if (batch.size() > kLargestSmallState) return std::nullopt;
+// The same for a batch with one record, before which a loglet type puts only a few bytes.
+inline std::optional<StateProgress> ProgressOfStateBatch(std::string_view batch) {
   const size_t at = batch.substr(0, 128).find(kStateMagic);
   return at == std::string_view::npos ? std::nullopt : ProgressOfState(batch.substr(at));
+}
+
+inline constexpr size_t kLargestSmallState = 2048;
+
+inline std::optional<StateProgress> ProgressOfSmallState(std::string_view batch) {
+  return batch.size() > kLargestSmallState ? std::nullopt : ProgressOfStateBatch(batch);
 }
 
 }  // namespace vlog

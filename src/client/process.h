@@ -96,7 +96,8 @@ class Process {
   void Spawn(Task<void> task) { tasks_.Spawn(std::move(task)); }
   // Waits for those tasks. It ignores cancellation, as Close() does.
   Task<void> Join();
-  // Requests a stop, joins the tasks, and ends all waits with kCancelled.
+  // Requests a stop, and waits until the tasks have ended by themselves. Later waits end with
+  // kCancelled.
   Task<void> Close();
 
  private:

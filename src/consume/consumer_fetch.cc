@@ -148,7 +148,9 @@ Task<Status> LogConsumer::Resume(Instant until) {
 
 Task<Status> LogConsumer::Fill(Instant until) {
   if (reader_->position() > state_.cursor) co_return absl::OkStatus();
-  StatusOr<virtuallog::ReadItem> item = co_await reader_->Fetch(until);
+  StatusOr<virtuallog::ReadItem> item = virtuallog::StillInTransfer();
+  while (item.status() == virtuallog::StillInTransfer() && !closing_)
+    item = co_await reader_->Next(until);
   VLOG_CO_RETURN_IF_ERROR(item);
   if (item->gap) co_return co_await StopAt(*item->gap);
   runs_ = std::move(item->runs);

@@ -31,8 +31,8 @@ class Member final : public Store {
   // has stopped for another cause than kCauseProgramOutdated. OK: the member is being closed.
   Status Wait();
 
-  // Start(), Wait() and Close() for coroutines, on any executor. The first two can be cancelled.
-  // The member outlives its calls.
+  // Start(), Wait() and Close() for coroutines, on any serial executor. The first two can be
+  // cancelled. The member outlives its calls.
   static Task<StatusOr<std::unique_ptr<Member>>> AwaitStart(MemberOptions options);
   Task<Status> AwaitEnd();
   Task<Status> AwaitClose();

@@ -23,7 +23,7 @@ void ServerLink::StartPacing() {
 
 void ServerLink::Pace(std::shared_ptr<void> turn, Request request, Responder responder) {
   const size_t size = request.payload.size();
-  const bool is_state = ProgressOfSmallState(request.payload.view()).has_value();
+  const bool is_state = ProgressOfStateBatch(request.payload.view()).has_value();
   async::Work work = [this, size, is_state, turn = std::move(turn), request = std::move(request),
                       responder = std::move(responder)]() mutable {
     // The appends that it has overtaken pay for it.

@@ -201,7 +201,9 @@ Task<StatusOr<Lsn>> AcquireLease(StoreLoop* loop, HandleId lease, Duration wait,
 }
 
 StatusOr<Lsn> LeaseView::Token() const {
-  if (!ending && env.NowWithSleep() < until.load()) return token.load();
+  // The token changes before another acquisition is written.
+  const Lsn seen = token;
+  if (!ending && env.NowWithSleep() < until.load() && seen == token) return seen;
   return absl::AbortedError("the lease is not held by this process");
 }
 

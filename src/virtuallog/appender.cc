@@ -76,7 +76,8 @@ RecordDone Appender::WithDeadline(Instant deadline, RecordDone done) {
 
 Task<StatusOr<Lsn>> Appender::UnlessCancelled(Task<StatusOr<Lsn>> append) {
   VLOG_CO_CANCELLABLE(async::Detach(&context_.tasks(), std::move(append), [this, alive = alive_] {
-    if (*alive && core_.conditional()) GiveUp(async::CallCancelled());
+    if (*alive && core_.conditional())
+      GiveUp(absl::UnavailableError("an earlier conditional append was cancelled"));
     return async::CancelledInDoubt();
   }));
   co_return co_await std::move(append);
@@ -294,9 +295,12 @@ Task<Status> Appender::Flush() {
   co_return waited;
 }
 
-Task<void> Appender::Close() {
-  VLOG_CO_CANCELLABLE(async::Shield(Close()));
-  (void)co_await Flush();  // If the scheduler stops, every open append gets an answer of its own.
+Task<void> Appender::Close(Instant deadline) {
+  VLOG_CO_CANCELLABLE(async::Shield(Close(deadline)));
+  // If the scheduler stops, every open append gets an answer of its own.
+  Status waited;
+  while (waited.ok() && !core_.all_told()) waited = co_await settled_.Wait(deadline);
+  if (absl::IsDeadlineExceeded(waited)) GiveUp(absl::CancelledError("the appender is closed"));
   closing_ = true;
   if (watch_) context_.env().scheduler().CancelTimer(*watch_);
   watch_.reset();

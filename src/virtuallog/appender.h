@@ -65,8 +65,8 @@ class Appender {
   // Waits until every append so far has ended. kCancelled: the wait has ended before them.
   Task<Status> Flush();
   // Flush(), and no append is taken any more (kCancelled). What may still be appended is left to
-  // the log.
-  Task<void> Close();
+  // the log. At `deadline`, it gives up the appends that are still open.
+  Task<void> Close(Instant deadline = Instant::Max());
   // Nobody waits any longer: what is under way ends with kUnknown, what was not sent is not
   // appended. Close() ends soon then, whatever became of the cluster.
   void GiveUp(const Status& why);

@@ -26,6 +26,9 @@ struct ReadItem {
   std::optional<Gap> gap;
 };
 
+// The kUnavailable of a read that the next call takes up.
+Status StillInTransfer();
+
 // Never skips, never repeats, never shows what lies beyond a segment's end in the chain, what is
 // not committed, or what lies below a trim point it has seen. It waits at records that a seal has
 // left with too few copies (hidden_records.h), and sees the trims before its start (trim_check.h).
@@ -80,6 +83,7 @@ class Reader {
   std::shared_ptr<Impl> impl_;
   std::shared_ptr<Pending> pending_;  // the read of a call that can be, or was, cancelled
   bool in_call_ = false;
+  bool stopped_ = false;  // by StopWaiting(), since the last call began
 };
 
 }  // namespace vlog::virtuallog

@@ -44,6 +44,7 @@ Task<Status> Reader::AwaitMore(Instant deadline) {
 Task<StatusOr<ReadItem>> Reader::Call(Instant deadline, std::optional<Instant> transfer_deadline) {
   const auto caller = co_await boost::asio::this_coro::cancellation_state;
   in_call_ = true;
+  stopped_ = false;
   const absl::Cleanup leave = [this] { in_call_ = false; };
   async::Scheduler& scheduler = impl_->context_.env().scheduler();
   if (pending_ != nullptr) {
@@ -56,7 +57,7 @@ Task<StatusOr<ReadItem>> Reader::Call(Instant deadline, std::optional<Instant> t
     if (!waited.ok()) co_return absl::IsDeadlineExceeded(waited) ? StillInTransfer() : waited;
     if (auto found = TakeUp(/*looks=*/!transfer_deadline)) co_return *std::move(found);
   }
-  impl_->stops_waiting_ = false;
+  impl_->stops_waiting_ = stopped_;
   Task<StatusOr<ReadItem>> read =
       transfer_deadline ? impl_->Read(deadline, *transfer_deadline) : impl_->Look(deadline);
   if (!caller.slot().is_connected()) co_return co_await std::move(read);
@@ -87,7 +88,10 @@ bool Reader::Impl::KnowsRemoval(Lsn lsn) const {
   return loglet != nullptr && Offset(lsn - segment.base) < loglet->TrimHint();
 }
 
-void Reader::StopWaiting() { impl_->StopWaiting(); }
+void Reader::StopWaiting() {
+  stopped_ = true;
+  impl_->StopWaiting();
+}
 
 Lsn Reader::position() const { return pending_ != nullptr ? pending_->from : impl_->next_; }
 

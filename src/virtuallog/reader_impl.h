@@ -13,8 +13,6 @@ class ReadAhead;
 class TrimCheck;
 
 inline constexpr Duration kLeastTransferTime = std::chrono::seconds(2);
-Status StillInTransfer();
-
 class Reader::Impl {
  public:
   Impl(LogContext& context, Reconfigurer& reconfigurer, Lsn from, bool loglets_only)

@@ -15,8 +15,14 @@ constexpr Duration kFenceTimeout = std::chrono::seconds(5);
 
 // Refuses the log of a lease that is held. Otherwise it takes the lease, so that no process
 // acquires it between this check and the seal.
-Task<Status> FenceLease(SharedLog* log, uint64_t lock_id, bool* begun) {
-  if (!log->name().ends_with(kLeaseSuffix)) co_return absl::OkStatus();
+Task<Status> FenceLease(SharedLog* log, const DeleteOrder* order, bool* begun) {
+  if (order->force || !log->name().ends_with(kLeaseSuffix)) co_return absl::OkStatus();
+  if (order->unsealed) {
+    co_return absl::FailedPreconditionError(
+        "nothing was deleted, because a lease whose log is lost may still be held; stop its "
+        "holder, and force the deletion");
+  }
+  const uint64_t lock_id = order->lock_id;
   const StatusOr<LastState> last = co_await ReadLastState(*log);
   if (!last.ok()) {
     co_return Annotate(
@@ -80,7 +86,7 @@ Task<Status> SharedLog::DeleteThis(DeleteOrder order, bool* begun) {
   // Once it is sealed it is too late to leave it as it was.
   Status known = PassGate(order.gate);
   VLOG_CO_RETURN_IF_ERROR(known);
-  if (!order.force && !order.unsealed) known = co_await FenceLease(this, order.lock_id, begun);
+  known = co_await FenceLease(this, &order, begun);
   VLOG_CO_RETURN_IF_ERROR(known);
   Proposal why;
   why.id = ProposalId(context_.env().RandomId());

@@ -125,7 +125,8 @@ TEST_CASE("Limits: a client keeps its lease while its other appends wait for its
   // With little memory, the node stops reading the client's connections.
   const bool little_memory = GENERATE(false, true);
   const int megabytes = GENERATE(2, 30);
-  CAPTURE(little_memory, megabytes);
+  const size_t state_bytes = GENERATE(0, 4000);  // as a consumer's outputs add
+  CAPTURE(little_memory, megabytes, state_bytes);
   world.nodes.Crash(1);
   if (little_memory) {
     world.nodes.SetSetting("limits-in-flight", "32MiB");
@@ -139,6 +140,7 @@ TEST_CASE("Limits: a client keeps its lease while its other appends wait for its
   auto bulk = world.Client("bulk");
   const auto lease = *bulk->Run(consume::Lease::Open(*bulk->cluster, "job", seconds(2)));
   REQUIRE(bulk->Run(lease->Acquire()).ok());
+  lease->state().last_error = std::string(state_bytes, 'x');
   std::vector<std::unique_ptr<virtuallog::Appender>> appenders;
   for (int log = 0; log < 10; ++log) {
     appenders.push_back(

@@ -93,7 +93,9 @@ struct Server {
   // It runs on one server at a time. A holder that has paused is fenced by its token.
   Task<void> Restock() {
     while (replica->ended().ok() && (co_await process.Sleep(100ms)).ok()) {
-      if (!(co_await lease->Acquire(process.Now() + 10s)).ok()) continue;
+      const Status acquired = co_await lease->Acquire(process.Now() + 10s);
+      if (absl::IsNotFound(acquired)) Abort(acquired);  // The lease was deleted by force.
+      if (!acquired.ok()) continue;
       for (const char* item : kItems) {
         if (inventory->stock.at(item) >= Inventory::kLow || !lease->held()) continue;
         const std::string command = absl::StrCat("restock ", item, " ", lease->token().value());
@@ -103,9 +105,15 @@ struct Server {
     co_await lease->Release();
   }
 
+  void Abort(Status why) {
+    failure = std::move(why);
+    process.RequestStop();
+  }
+
   static constexpr std::array kItems = {"bolts", "nuts"};
   vlog::Process& process;
   uint32_t version;
+  Status failure = absl::OkStatus();
   std::unique_ptr<Inventory> inventory = nullptr;
   std::unique_ptr<vlog::smr::Replica> replica = nullptr;
   std::unique_ptr<vlog::consume::Lease> lease = nullptr;
@@ -120,7 +128,7 @@ Task<Status> RunServer(vlog::Process& process, std::string address, uint32_t ver
   co_await process.Join();
   if (server.lease != nullptr) co_await server.lease->Close();
   if (server.replica != nullptr) (void)co_await server.replica->Close(process.Now() + 2s);
-  co_return ended.index() == 0 ? std::get<0>(ended) : absl::OkStatus();
+  co_return ended.index() == 0 ? std::get<0>(ended) : server.failure;
 }
 
 Task<StatusOr<std::string>> Client::Send(std::string command) {
@@ -135,7 +143,9 @@ Task<StatusOr<std::string>> Client::Send(std::string command) {
 Task<StatusOr<std::string>> Client::Ask(std::string request) {
   for (const vlog::Instant end = process_.Now() + 60s; process_.Now() < end;) {
     const auto first = co_await (Exchange(request) || process_.Sleep(3s));
-    const std::string answer = first.index() == 0 ? std::get<0>(first).value_or("") : "";
+    const StatusOr<std::string> line = first.index() == 0 ? std::get<0>(first) : "";
+    if (absl::IsInvalidArgument(line.status())) co_return line;  // a malformed address
+    const std::string answer = line.value_or("");
     if (answer.starts_with("ok ")) co_return answer.substr(3);
     if (answer.starts_with("error ")) co_return absl::AbortedError(answer.substr(6));
     socket_ = nullptr;

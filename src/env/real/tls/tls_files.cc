@@ -89,8 +89,9 @@ StatusOr<std::string> FindPair(const std::string& folder, const std::string& nam
   if (meant.empty() && IsCalled(NameInSecret(folder), name)) return std::string(kSecretPair);
   if (meant.size() == 1) return meant.front();
   if (meant.size() > 1) {
-    return absl::InvalidArgumentError("there are several certificates in " + folder + ": " +
-                                      Joined(meant) + "; choose one with --as or VLOG_AS");
+    return absl::InvalidArgumentError(
+        "there are several certificates in " + folder + ": " + Joined(meant) +
+        "; choose one with --as or VLOG_AS, or with a member's client_name");
   }
   return absl::NotFoundError(
       folder + " has no certificate" +
