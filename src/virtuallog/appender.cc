@@ -75,12 +75,17 @@ RecordDone Appender::WithDeadline(Instant deadline, RecordDone done) {
 }
 
 Task<StatusOr<Lsn>> Appender::UnlessCancelled(Task<StatusOr<Lsn>> append) {
-  VLOG_CO_CANCELLABLE(async::Detach(&context_.tasks(), std::move(append), [this, alive = alive_] {
-    if (*alive && core_.conditional())
-      GiveUp(absl::UnavailableError("an earlier conditional append was cancelled"));
+  const auto caller = co_await boost::asio::this_coro::cancellation_state;
+  if (!caller.slot().is_connected()) co_return co_await std::move(append);
+  // What the other callers of a conditional appender are told if their appends were not sent.
+  static const Status kOvertaken = absl::UnavailableError("an earlier append was cancelled");
+  auto call = async::Detach(&context_.tasks(), std::move(append), [this, alive = alive_] {
+    if (*alive && core_.conditional()) GiveUp(kOvertaken);
     return async::CancelledInDoubt();
-  }));
-  co_return co_await std::move(append);
+  });
+  const StatusOr<Lsn> result = co_await std::move(call);
+  if (async::IsCancelled(caller) && result.status() == kOvertaken) co_return async::CallCancelled();
+  co_return result;
 }
 
 Task<StatusOr<Lsn>> Appender::Append(std::string payload) {
