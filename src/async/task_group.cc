@@ -9,6 +9,16 @@
 namespace vlog::async {
 namespace {
 
+std::string ExceptionText(const std::exception_ptr& error) {
+  try {
+    std::rethrow_exception(error);
+  } catch (const std::exception& known) {
+    return known.what();
+  } catch (...) {
+    return "it is no std::exception";
+  }
+}
+
 Task<void> PostUnlessWaited(Task<void> task, const StepCounter* counter) {
   const uint64_t first_step = counter->steps();
   co_await std::move(task);
@@ -31,7 +41,7 @@ void TaskGroup::Spawn(Task<void> task) { Spawn(std::move(task), nullptr); }
 void TaskGroup::Spawn(Task<void> task, Work then) {
   ++active_;
   auto done = [this, then = std::move(then)](std::exception_ptr error) mutable {
-    VLOG_CHECK(!error, "no exception leaves a task");
+    VLOG_CHECK(!error, "an exception has left a task: " + ExceptionText(error));
     if (--active_ == 0) idle_.NotifyAll();
     if (then != nullptr) then();
   };
@@ -41,7 +51,7 @@ void TaskGroup::Spawn(Task<void> task, Work then) {
 
 void SpawnRoot(boost::asio::any_io_executor executor, Task<void> task, Work then) {
   auto done = [then = std::move(then)](std::exception_ptr error) mutable {
-    VLOG_CHECK(!error, "no exception leaves a task");
+    VLOG_CHECK(!error, "an exception has left a task: " + ExceptionText(error));
     if (then != nullptr) then();
   };
   task = WithFixedSteps(&executor, std::move(task));

@@ -8,6 +8,8 @@
 
 #include <array>
 #include <cstddef>
+#include <functional>
+#include <optional>
 #include <string>
 #include <variant>
 
@@ -57,6 +59,15 @@ struct Election {
   uint64_t term = 0;  // as loglets::Remains::term
 };
 
+// An entry that a replica of a state machine has just applied.
+struct AppliedEntry {
+  std::string process;
+  std::string machine;  // with its log, in words
+  Lsn lsn;
+  std::optional<std::string> result;  // of a command
+  std::function<std::string()> save;  // the state; null if that cannot be compared now
+};
+
 class Inspector {
  public:
   struct Term {
@@ -102,6 +113,12 @@ class Inspector {
                           const Promise& /*stored*/) {}
   // A replica has loaded its state. Fails the run unless that keeps its last answered promise.
   virtual void OnRecovered(const Promiser& /*who*/, const Promise& /*held*/) {}
+  // The library calls the other two only for a process of which the first is true.
+  [[nodiscard]] virtual bool WatchesReplicasOf(const std::string& /*process*/) const {
+    return false;
+  }
+  virtual void OnApplied(const AppliedEntry& /*entry*/) {}
+  virtual void OnReplicaStopped(const std::string& /*process*/, const Status& /*why*/) {}
 
  private:
   virtual bool IsCheckDue(size_t bytes) = 0;

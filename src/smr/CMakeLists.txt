@@ -5,7 +5,7 @@ vlog_library(smr_machine SOURCES applier.cc claims_core.cc image_pieces.cc image
                                  session_machine.cc session_table.cc DEPS vlog_base)
 vlog_library(smr SOURCES image_reader.cc image_room.cc image_search.cc seen_records.cc
                          log_clock.cc metrics.cc repairs.cc replica.cc
-                         replica_apply.cc replica_claims.cc replica_clients.cc
+                         inspection.cc replica_apply.cc replica_claims.cc replica_clients.cc
                          replica_start.cc replica_upkeep.cc
                          replica_images.cc replica_load.cc replica_loss.cc replica_reads.cc
                          replica_heartbeats.cc replica_stored.cc snapshot_core.cc store_fate.cc

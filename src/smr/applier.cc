@@ -61,6 +61,7 @@ StatusOr<Applied> Applier::Apply(std::string_view record) {
                                             "; correct the program, or run 'vlog smr skip ", at,
                                             "' on its log"));
   }
+  if (directions_.inspect) directions_.inspect(applied);
   place_.position += 1;
   return applied;
 }

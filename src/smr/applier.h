@@ -3,6 +3,7 @@
 #define VLOG_SMR_APPLIER_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -43,6 +44,7 @@ struct Directions {
   // From here on the log's owner must be the machine. Earlier owners were checked at the start.
   Lsn owned_from = Lsn(UINT64_MAX);
   StepWatch* watch = nullptr;
+  std::function<void(const Applied&)> inspect = {};  // for the simulator
 };
 
 // Consecutive commands, ticks and foreign records without their contents.

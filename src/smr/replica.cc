@@ -7,6 +7,7 @@
 #include "base/coding.h"
 #include "env/start_threads.h"
 #include "smr/image_pieces.h"
+#include "smr/inspection.h"
 #include "smr/replica_impl.h"
 #include "smr/session_machine.h"
 #include "smr/session_table.h"
@@ -150,6 +151,7 @@ Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& l
       [&] { impl = std::make_shared<Impl>(log, machine, options, *std::move(wrapper)); });
   VLOG_CO_RETURN_IF_ERROR(threads);
   impl->on_thread = std::move(on_thread);
+  if (!options.only_status) impl->directions.inspect = InspectEntries(log, machine);
   VLOG_CO_CANCELLABLE(async::Detach(&log.tasks(), Impl::Start(impl, limit), [impl] {
     // Once the machine is in use, the caller waits until the replica has let go of it.
     if (impl->begun) {

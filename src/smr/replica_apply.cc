@@ -1,5 +1,6 @@
 #include "async/cancellation.h"
 #include "smr/image_search.h"
+#include "smr/inspection.h"
 #include "smr/replica_impl.h"
 
 #include <algorithm>
@@ -295,6 +296,7 @@ void Replica::Impl::Resume() {
 
 void Replica::Impl::Stop(Status why) {
   stopped = std::move(why);
+  InspectStop(log, stopped);
   Wake();
   // Start() returns the reason, but later nobody may be asking.
   if (started && !absl::IsCancelled(stopped)) {

@@ -167,6 +167,20 @@ class OwnLoglet(Installed):
         self.assertNotRegex(read(os.path.join(folder, "smallest.vlog")), "archive|swap|add|remove")
         self.assertEqual(fixed.count(": ok, 2 seeds"), 2, fixed)
 
+    def test_3_the_simulator_finds_the_bug_of_a_service_without_lua(self):
+        page = read(os.path.join(SOURCE, "docs", "develop", "simulate_service.md"))
+        folder = shutil.copytree(os.path.join(SOURCE, "docs", "examples", "service"), self.folder + "/service")
+        with open(os.path.join(folder, "faults.vlog"), "w") as scenario:
+            scenario.write(re.search(r"^```\n(1s .*?)^```", page, re.M | re.S)[1])
+        plant, fix = re.findall(r"^```sh\n(.*?)^```", page, re.M | re.S)
+        blocks = (plant.replace("cmake -B build", "cmake -B build -DCMAKE_DISABLE_FIND_PACKAGE_Lua51=ON"),
+                  fix + "build/inventory-sim faults.vlog")
+        found, fixed = (subprocess.run(["bash", "-ec", block], cwd=folder, stdout=subprocess.PIPE, text=True,
+                                       env={**self.environment, "CMAKE_PREFIX_PATH": self.prefix}).stdout
+                        for block in blocks)
+        self.assertRegex(found, "(?s)a command was applied twice.*The smallest scenario.*exit status 4")
+        self.assertEqual(fixed.count(": ok, 10 seeds"), 3, fixed)
+
     def test_3_the_suite_passes(self):
         code, output = self.run_block("suite")
         self.assertEqual(code, 0, output)

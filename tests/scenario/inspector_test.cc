@@ -76,6 +76,11 @@ TEST_CASE("Vary: seeds differ in each aspect, and keep the mode of their file") 
     seen["load"].insert(std::to_string(drawn.runs[0].load_percent));
     seen["quorum"].insert(scenario::Text(drawn.lasting_disk));
     seen["power"].insert(drawn.Has<scenario::Kill>() ? "yes" : "no");
+    CHECK_FALSE(drawn.Has<scenario::Clock>());
+    seen["clocks"].insert(Print(DrawnBy(Parsed("vary clocks\nrun leases\n5s end"), seed)));
+    Scenario service = Parsed("vary upgrade\n5s end");
+    service.service = {{{"server", 0}}, {"orders"}, 1};
+    seen["upgrade"].insert(Print(DrawnBy(service, seed)));
   }
   for (const char* aspect : scenario::kAspects) CHECK(seen[aspect].size() > 1);
   CHECK(seen["swaps"].contains("0"));

@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "sim/measure/resends.h"
+#include "sim/runner/all_features.h"
 #include "sim/runner/experiment.h"
 #include "sim/runner/sim.h"
 #include "sim/runner/simulate.h"
@@ -68,6 +69,46 @@ TEST_CASE("Workloads: each mistake in a user's machine is found without any faul
     CAPTURE(bug, report.why);
     CHECK(report.rule == each.second);
   }
+}
+
+// "commit ID" needs an ID that "reserve" has returned.
+struct Reservations final : smr::SmallMachine {
+  std::string Apply(const smr::Entry& entry) override {
+    if (entry.command == "reserve") open = absl::StrCat("id", 7919 * entry.lsn.value());
+    if (entry.command == "commit " + open) ++commits;
+    return open;
+  }
+  [[nodiscard]] std::string Save() const override { return absl::StrCat(commits, open); }
+  Status Restore(std::string_view saved) override {
+    size_t digits = 0;
+    commits = std::stoi(std::string(saved), &digits);
+    open = saved.substr(digits);
+    return absl::OkStatus();
+  }
+  std::string open = "none";
+  int commits = 0;
+};
+
+TEST_CASE("Workloads: a user's generator follows results, also in sessions") {
+  int most = 0;
+  SimMachine machine;
+  machine.make = [] { return std::make_unique<Reservations>(); };
+  machine.command_for = [](const smr::Machine& any, uint64_t random) {
+    const std::string& open = static_cast<const Reservations&>(any).open;
+    return random % 2 == 0 || open == "none" ? "reserve" : "commit " + open;
+  };
+  machine.invariant = [&most](const smr::Machine& any) {
+    most = std::max(most, static_cast<const Reservations&>(any).commits);
+    return true;
+  };
+  machine.sessions = GENERATE(false, true);
+  const RunReport report = Simulate(
+      "run machine\nevery 700ms swap to any\nevery 900ms crash client any for 10ms\n3s end",
+      machine);
+  CAPTURE(report.why);
+  CHECK(report.ok());
+  CHECK(most > 20);
+  CHECK(report.faults.contains("hasty retry") == machine.sessions);
 }
 
 TEST_CASE("Workloads: each outlives a node, with certificates, an archive and swaps") {

@@ -51,7 +51,7 @@ TEST_CASE("Scenario documentation: each line of its tables is read") {
     CheckReads(Around(line));
     ++shown;
   }
-  CHECK(shown == 42);
+  CHECK(shown == 43);
 }
 
 TEST_CASE("Scenario documentation: its examples are whole files") {

@@ -27,7 +27,8 @@ _CO_SPAWN = re.compile(r"\bco_spawn\b")
 _DETACHED = re.compile(r"\basio\s*(?:::|/)\s*detached\b")
 _OPERATORS = re.compile(r"\bawaitable_operators\b")
 # These files stand on the caller's side of the library, where calls can be cancelled.
-_APPLICATIONS = ("docs/examples/", "tests/integration/asio_member_test.cc", "tests/scenario/cancellation_test.cc")
+_APPLICATIONS = ("docs/examples/", "tests/integration/asio_member_test.cc", "tests/integration/buggy_service.cc",
+                 "tests/scenario/cancellation_test.cc")
 
 _LAMBDA = "a lambda in an expression with {} is destroyed twice by g++ 12 (write a named " \
     "function with parameters, or name the lambda on a line of its own)"

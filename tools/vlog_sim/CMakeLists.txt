@@ -1,3 +1,3 @@
 vlog_extensible_program(vlog-sim VlogSimMain
   SOURCES main.cc
-  DEPS vlog_sim vlog_stop_signals)
+  DEPS vlog_sim_all vlog_stop_signals)

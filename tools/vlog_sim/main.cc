@@ -3,8 +3,8 @@
 
 #include "help/layout.h"
 #include "registry/programs.h"
+#include "sim/runner/all_features.h"
 #include "sim/runner/arguments.h"
-#include "sim/runner/simulate.h"
 #include "stop_signals/stop_signals.h"
 
 int vlog::VlogSimMain(int argc, char** argv) {

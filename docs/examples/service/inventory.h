@@ -9,7 +9,7 @@
 #include "smr/machine.h"
 
 // "take ITEM COUNT" and "restock ITEM TOKEN". Version 1 adds "return ITEM COUNT".
-class Inventory final : public vlog::smr::SmallMachine {
+class Inventory : public vlog::smr::SmallMachine {
  public:
   explicit Inventory(uint32_t known) : known_(known) {}
   [[nodiscard]] std::string name() const override { return "inventory"; }

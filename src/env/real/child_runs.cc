@@ -15,6 +15,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <utility>
@@ -121,6 +122,12 @@ int Processors() {
   cpu_set_t mine;
   if (::sched_getaffinity(0, sizeof mine, &mine) != 0) return 1;
   return std::max(CPU_COUNT(&mine), 1);
+}
+
+size_t Threads() {
+  std::error_code unreadable;
+  const std::filesystem::directory_iterator tasks("/proc/self/task", unreadable);
+  return static_cast<size_t>(std::distance(begin(tasks), end(tasks)));
 }
 
 void ChildRuns::Start(uint64_t id, const std::function<std::string()>& job) {

@@ -70,6 +70,8 @@ class ChildRuns {
 
 // How many processors this process may use.
 int Processors();
+// How many threads it has.
+size_t Threads();
 // For progress on a terminal. The simulated world has a clock of its own.
 Instant ProgramTime();
 

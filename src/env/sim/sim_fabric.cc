@@ -28,8 +28,25 @@ bool SimFabric::HasLife(const std::string& host) const {
   return it != hosts_.end() && it->second != 0 && !machines_down_.contains(host);
 }
 
+const std::string& SimFabric::MachineOf(const std::string& host) const {
+  const auto found = machines_.find(host);
+  return found == machines_.end() ? host : found->second;
+}
+
+bool SimFabric::IsOn(const std::string& host, const std::string& name) const {
+  return host == name || MachineOf(host) == name;
+}
+
+bool SimFabric::Blocks(const std::set<Direction>& ways, const Direction& way) const {
+  if (machines_.empty()) return ways.contains(way);
+  return std::ranges::any_of(ways, [&](const Direction& each) {
+    return IsOn(way.first, each.first) && IsOn(way.second, each.second);
+  });
+}
+
 bool SimFabric::IsCut(const std::string& from, const std::string& to) const {
-  return cuts_.contains({from, to}) || machines_down_.contains(from) || machines_down_.contains(to);
+  return Blocks(cuts_, {from, to}) || machines_down_.contains(MachineOf(from)) ||
+         machines_down_.contains(MachineOf(to));
 }
 
 void SimFabric::Cut(const std::string& from, const std::string& to) {
@@ -40,7 +57,8 @@ void SimFabric::Heal(const std::string& from, const std::string& to) {
   cuts_.erase({from, to});
   for (const std::shared_ptr<SimLink>& link : Links()) {
     for (int side : {0, 1}) {
-      if (link->owner(side).host == from && link->owner(1 - side).host == to) link->Resume(side);
+      if (IsOn(link->owner(side).host, from) && IsOn(link->owner(1 - side).host, to))
+        link->Resume(side);
     }
   }
 }
@@ -108,8 +126,9 @@ Duration SimFabric::DrawDelay(const std::string& from, const std::string& to) {
   if (zone_delay_ && zone_of(from) != zone_of(to)) std::tie(min, max) = *zone_delay_;
   Duration delay = min + DrawUpTo(RandomOf(from, to), max - min);
   for (const auto& [link, more] : added_delays_) {
-    auto joins = [&link = link](const std::string& a, const std::string& b) {
-      return a != b && link.first == a && (link.second.empty() || link.second == b);
+    auto joins = [this, &link = link](const std::string& a, const std::string& b) {
+      return MachineOf(a) != MachineOf(b) && IsOn(a, link.first) &&
+             (link.second.empty() || IsOn(b, link.second));
     };
     if (joins(from, to) || joins(to, from)) delay += more;
   }
@@ -121,7 +140,7 @@ Duration SimFabric::DrawRetransmissions(const std::string& from, const std::stri
   constexpr Duration kLongest = std::chrono::minutes(2);
   Duration lost(0);
   for (const auto& [host, share] : packet_losses_) {
-    if (share <= 0 || (host == from) == (host == to)) continue;
+    if (share <= 0 || IsOn(from, host) == IsOn(to, host)) continue;
     for (; lost < kLongest && RandomOf(from, to).Chance(share); timeout *= 2) {
       Count("retransmission");
       lost += timeout;
@@ -198,7 +217,10 @@ size_t SimFabric::connections() { return Links().size(); }
 
 void SimFabric::ResetConnections(const std::string& a, const std::string& b) {
   for (const std::shared_ptr<SimLink>& link : Links()) {
-    if (!link->Connects(a, b) && !link->Connects(b, a)) continue;
+    const auto begins_at = [&](int side) {
+      return IsOn(link->owner(side).host, a) && IsOn(link->owner(1 - side).host, b);
+    };
+    if (!begins_at(0) && !begins_at(1)) continue;
     Count("connection reset");
     link->Tear();
   }
@@ -256,14 +278,17 @@ void SimFabric::Knock(std::shared_ptr<SimAttempt> attempt) {
     Finish(*this, attempt, DisconnectError(Disconnect::kUnreachable, to + ": no such host"));
     return;
   }
-  if (IsCut(attempt->from, to) || IsCut(to, attempt->from) || firewalls_[to] > 0) {
+  const bool drops =
+      firewalls_[MachineOf(to)] > 0 && (attempt->from == to || !IsOn(attempt->from, to));
+  if (IsCut(attempt->from, to) || IsCut(to, attempt->from) || drops) {
     Count("connect into a cut");
     At(world_.now() + kKnockAgain, [this, attempt] { Knock(attempt); });
     return;
   }
   std::shared_ptr<SimBacklog> backlog = listening_[attempt->to].lock();
   bool listens = backlog != nullptr && !backlog->closed && hosts_[to] == backlog->life &&
-                 !refusals_.contains({attempt->from, to});
+                 !Blocks(refusals_, {attempt->from, to}) &&
+                 (!backlog->loopback || attempt->from == to);
   if (!listens || backlog->links.size() >= kBacklog) {
     At(answer, [this, attempt] {
       Count("connection refused");

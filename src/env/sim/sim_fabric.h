@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "env/network.h"
+#include "env/sim/sim_tap.h"
 #include "env/sim/sim_world.h"
 
 namespace vlog::env {
@@ -25,18 +26,6 @@ namespace vlog::env {
 class SimLink;
 struct SimAttempt;
 struct SimBacklog;
-
-// Sees what goes through the network, for whoever draws it or waits for it. Changes nothing.
-class SimTap {
- public:
-  virtual ~SimTap() = default;
-  // A process hands bytes over. `stream`: one direction of one connection; what goes through it
-  // arrives in this order, or from some byte on not at all.
-  virtual void OnSent(uint64_t stream, const std::string& from, const std::string& to,
-                      std::string_view bytes) = 0;
-  // The next `bytes` of a stream lie where the receiving process reads them, which it has not done.
-  virtual void OnArrived(uint64_t stream, size_t bytes) = 0;
-};
 
 // Uniform in [0, most]; 0 if `most` is less.
 Duration DrawUpTo(RandomStream& random, Duration most);
@@ -65,6 +54,10 @@ class SimFabric {
     added_delays_[{a, b}] += more;
   }
 
+  // The host runs on the machine of another one, and shares the faults of its links.
+  void PutOnMachine(const std::string& host, const std::string& machine) {
+    machines_[host] = machine;
+  }
   // Hosts of different zones have a delay of their own. A host without a zone is in `usual`.
   void SetZone(const std::string& host, std::string zone) { zones_[host] = std::move(zone); }
   void SetZoneDelay(std::string usual, Duration min, Duration max) {
@@ -199,6 +192,9 @@ class SimFabric {
     Traffic traffic;
   };
 
+  [[nodiscard]] const std::string& MachineOf(const std::string& host) const;
+  [[nodiscard]] bool IsOn(const std::string& host, const std::string& name) const;
+  [[nodiscard]] bool Blocks(const std::set<Direction>& ways, const Direction& way) const;
   void Knock(std::shared_ptr<SimAttempt> attempt);
   std::vector<std::shared_ptr<SimLink>> Links();
 
@@ -216,6 +212,7 @@ class SimFabric {
   std::map<std::string, Port> ports_;
   std::map<std::string, Cpu> cpus_;
   SimTap* tap_ = nullptr;
+  std::map<std::string, std::string> machines_;
   std::set<Direction> cuts_;
   std::set<Direction> refusals_;
   std::map<std::string, int> firewalls_;

@@ -30,10 +30,6 @@ SimLink::SimLink(SimFabric& fabric, uint64_t id, Owner from, Owner to) : fabric_
   sides_[1].certificate = std::move(second);
 }
 
-bool SimLink::Connects(const std::string& from, const std::string& to) const {
-  return sides_[0].owner.host == from && sides_[1].owner.host == to;
-}
-
 // ---- receiving ----
 
 std::optional<StatusOr<Bytes>> SimLink::TryRead(int side, size_t at_least) {

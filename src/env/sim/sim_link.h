@@ -47,7 +47,6 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   size_t queued(int side) const {
     return sides_[side].process ? sides_[side].unsent + sides_[side].unread() : 0;
   }
-  bool Connects(const std::string& from, const std::string& to) const;
   void Crash(int side, bool silent);
   void Tear();
   // The path from this side may be open again.
@@ -140,6 +139,7 @@ struct SimBacklog {
   SimWorld* world = nullptr;
   bool waiting = false;  // somebody waits at `acceptor`
   bool closed = false;
+  bool loopback = false;  // other hosts are refused
 
   // Runs in the listener's life: gives the next connection to who waits.
   static void Tell(const std::shared_ptr<SimBacklog>& backlog);

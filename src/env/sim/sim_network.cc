@@ -136,11 +136,12 @@ class SimListener final : public Listener {
 }  // namespace
 
 SimNetwork::SimNetwork(SimFabric& fabric, async::Scheduler& scheduler, std::string host,
-                       LifeId life, std::function<WallTime()> now)
+                       LifeId life, const SimClock& clock, std::function<WallTime()> now)
     : fabric_(fabric),
       scheduler_(scheduler),
       host_(std::move(host)),
       life_(life),
+      clock_(clock),
       now_(std::move(now)) {
   fabric_.HostUp(host_, life_);
 }
@@ -168,6 +169,7 @@ Status SimNetwork::Judge(const std::shared_ptr<const Certificate>& peer, bool ca
 
 Task<StatusOr<std::shared_ptr<Connection>>> SimNetwork::Connect(Address to, Instant deadline) {
   to.host = HostOf(to.host);
+  deadline = clock_.When(deadline);
   async::Scheduler& scheduler = scheduler_;
   auto start = [&fabric = fabric_, from = host_, life = life_, to, deadline](LinkDone done) {
     auto attempt = std::make_shared<SimAttempt>();
@@ -189,6 +191,7 @@ Task<StatusOr<std::shared_ptr<Connection>>> SimNetwork::Connect(Address to, Inst
 }
 
 Task<StatusOr<std::shared_ptr<Listener>>> SimNetwork::Listen(Address at) {
+  const bool loopback = at.host == "localhost" || at.host == "127.0.0.1" || at.host == "::1";
   at.host = HostOf(at.host);
   if (at.host != host_) {
     co_return absl::InvalidArgumentError("cannot listen on " + at.ToString() +
@@ -200,6 +203,7 @@ Task<StatusOr<std::shared_ptr<Listener>>> SimNetwork::Listen(Address at) {
     co_return absl::AlreadyExistsError("cannot listen on " + at.ToString() +
                                        ": the address is in use");
   }
+  backlog->loopback = loopback;
   Verdict judge = [this](const std::shared_ptr<const Certificate>& peer) {
     return Judge(peer, false);
   };

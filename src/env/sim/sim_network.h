@@ -10,6 +10,7 @@
 
 #include "async/scheduler.h"
 #include "env/network.h"
+#include "env/sim/sim_clock.h"
 #include "env/sim/sim_fabric.h"
 #include "env/trust.h"
 
@@ -25,7 +26,7 @@ class SimNetwork final : public Network {
  public:
   // `now`: the process' wall clock.
   SimNetwork(SimFabric& fabric, async::Scheduler& scheduler, std::string host, LifeId life,
-             std::function<WallTime()> now);
+             const SimClock& clock, std::function<WallTime()> now);
 
   Task<StatusOr<std::shared_ptr<Connection>>> Connect(Address to, Instant deadline) override;
   Task<StatusOr<std::shared_ptr<Listener>>> Listen(Address at) override;
@@ -46,6 +47,7 @@ class SimNetwork final : public Network {
   async::Scheduler& scheduler_;
   const std::string host_;
   const LifeId life_;
+  const SimClock& clock_;
   std::optional<SimTls> rules_;  // none: it takes whoever comes
   const std::function<WallTime()> now_;
 };

@@ -85,15 +85,25 @@ void SimWorld::EndLife(LifeId life) {
       ++it;
     }
   }
+  if (user_lives_.contains(life))
+    KeepForever([a = std::move(dropped), b = std::move(paused), c = std::move(dropped_timers)] {});
+}
+
+void SimWorld::Discard(LifeId life, async::Work work) {
+  if (user_lives_.contains(life)) KeepForever(std::move(work));
 }
 
 void SimWorld::Post(LifeId life, async::Work work) {
-  if (alive_.contains(life)) ready_.push_back({life, std::move(work)});
+  if (!alive_.contains(life)) return Discard(life, std::move(work));
+  ready_.push_back({life, std::move(work), ++posts_});
 }
 
 async::TimerId SimWorld::StartTimer(LifeId life, Instant when, async::Work work) {
   async::TimerId id = next_timer_++;
-  if (!alive_.contains(life)) return id;
+  if (!alive_.contains(life)) {
+    Discard(life, std::move(work));
+    return id;
+  }
   when = std::max(when, now_);
   timers_[{when, id}] = {life, std::move(work)};
   timer_when_[id] = when;
@@ -107,18 +117,33 @@ void SimWorld::CancelTimer(async::TimerId timer) {
   timer_when_.erase(it);
 }
 
+void SimWorld::MoveTimers(LifeId life, const std::function<Instant(Instant)>& move) {
+  const Instant held = paused_.contains(life) ? paused_.at(life).until : now_;
+  for (auto& [timer, when] : timer_when_) {
+    if (when == held || timers_.at({when, timer}).life != life) continue;
+    auto node = timers_.extract({when, timer});
+    node.key().first = when = std::max(move(when), now_);
+    timers_.insert(std::move(node));
+  }
+}
+
 bool SimWorld::Step() {
   if (!paused_.empty()) ResumePaused();
   while (ready_.empty()) {
     if (!NextMoment()) return false;
   }
   size_t chosen = schedule_->Below(ready_.size());
+  for (size_t i = user_lives_.contains(ready_[chosen].life) ? 0 : ready_.size(); i < ready_.size();
+       ++i) {
+    if (ready_[i].life == ready_[chosen].life && ready_[i].order < ready_[chosen].order) chosen = i;
+  }
   std::swap(ready_[chosen], ready_.back());
+  const uint64_t order = ready_.back().order;
   LifeId life = ready_.back().life;
   async::Work work = std::move(ready_.back().work);
   ready_.pop_back();
   if (auto paused = paused_.find(life); paused != paused_.end()) {
-    paused->second.held.push_back({life, std::move(work)});
+    paused->second.held.push_back({life, std::move(work), order});
     return true;
   }
   steps_.Count();
@@ -127,7 +152,11 @@ bool SimWorld::Step() {
     step_hook_(life);
     if (!alive_.contains(life)) return true;
   }
-  work();
+  if (user_lives_.contains(life)) {
+    RunUserCode(life, work);
+  } else {
+    work();
+  }
   return true;
 }
 
@@ -156,7 +185,7 @@ bool SimWorld::NextMoment() {
     return true;
   }
   timer_when_.erase(node.key().second);
-  ready_.push_back({node.mapped().life, std::move(node.mapped().work)});
+  ready_.push_back({node.mapped().life, std::move(node.mapped().work), ++posts_});
   return true;
 }
 
@@ -166,7 +195,7 @@ void SimWorld::ResumePaused() {
       ++it;
       continue;
     }
-    for (Ready& held : it->second.held) Post(held.life, std::move(held.work));
+    for (Ready& held : it->second.held) ready_.push_back(std::move(held));
     it = paused_.erase(it);
   }
 }

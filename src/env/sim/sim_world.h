@@ -4,10 +4,13 @@
 #ifndef VLOG_ENV_SIM_SIM_WORLD_H_
 #define VLOG_ENV_SIM_SIM_WORLD_H_
 
+#include <atomic>
 #include <boost/asio/execution.hpp>
 #include <boost/asio/execution_context.hpp>
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <memory>
 #include <random>
 #include <set>
 #include <string>
@@ -34,6 +37,9 @@ enum class Draws {
 
 class Inspector;
 class SimWorld;
+
+// Keeps what `owner` has captured until the program ends, and never calls it. Any thread.
+void KeepForever(async::Work owner);
 
 // The draws of one part of the world: the schedule, a link, a disk, a client. Lives as long as the
 // world.
@@ -81,10 +87,18 @@ class SimWorld final : public boost::asio::execution_context {
   LifeId BeginLife();
   // Discards all work and timers of the life, and what it posts from now on.
   void EndLife(LifeId life);
+  // An executor for a user's code, which keeps its order and dispatches inline, as an io_context
+  // does. The work of such a life is never destroyed, so its end runs no destructor of a coroutine.
+  boost::asio::any_io_executor HostUserCode(LifeId life);
+  // A life with a user's code that has created an I/O object of Asio, and one to which another
+  // thread has posted; 0: none.
+  [[nodiscard]] LifeId life_with_real_io() const { return real_io_; }
+  [[nodiscard]] LifeId life_with_thread() const { return *foreign_post_; }
 
   // Nothing of this life runs before `until`: a process that is stopped, or a machine that hangs.
   // Its timers that come due meanwhile fire then.
   void Pause(LifeId life, Instant until) { paused_[life].until = until; }
+  [[nodiscard]] bool IsPaused(LifeId life) const { return paused_.contains(life); }
   // Ends a pause that would last longer.
   void Resume(LifeId life);
   // The life's CPU has work until then, which a timer that comes due has to wait for.
@@ -93,6 +107,8 @@ class SimWorld final : public boost::asio::execution_context {
   void Post(LifeId life, async::Work work);
   async::TimerId StartTimer(LifeId life, Instant when, async::Work work);
   void CancelTimer(async::TimerId timer);
+  // Gives new times to the timers of a life that are not due yet.
+  void MoveTimers(LifeId life, const std::function<Instant(Instant)>& move);
   Instant now() const { return now_; }
 
   // Runs one piece of ready work, or moves time to the next timer. False: nothing left to do.
@@ -131,9 +147,11 @@ class SimWorld final : public boost::asio::execution_context {
 
  private:
   friend class RandomStream;
+  class UserExecutor;
   struct Ready {
     LifeId life;
     async::Work work;
+    uint64_t order = 0;  // in which it became ready
   };
   struct Timer {
     LifeId life;
@@ -146,6 +164,8 @@ class SimWorld final : public boost::asio::execution_context {
   };
   void ResumePaused();
   bool NextMoment();
+  void Discard(LifeId life, async::Work work);
+  void RunUserCode(LifeId life, async::Work& work);
 
   const uint64_t seed_;
   const Draws draws_;
@@ -160,6 +180,12 @@ class SimWorld final : public boost::asio::execution_context {
   async::TimerId next_timer_ = 1;
   LifeId next_life_ = 1;
   std::set<LifeId> alive_;
+  std::set<LifeId> user_lives_;  // also those that are over
+  uint64_t posts_ = 0;
+  LifeId running_user_ = 0;
+  LifeId real_io_ = 0;
+  const std::shared_ptr<std::atomic<LifeId>> foreign_post_ =
+      std::make_shared<std::atomic<LifeId>>(0);
   std::map<LifeId, Paused> paused_;
   std::map<LifeId, Instant> busy_;
   absl::AnyInvocable<void(LifeId)> step_hook_;

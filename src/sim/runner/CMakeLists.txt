@@ -7,12 +7,15 @@ vlog_library(lab
           lasting_faults.cc leader.cc lifecycle.cc lost_votes.cc
           machine_trials.cc observations.cc operators.cc other_logs.cc play.cc play_result.cc
           progress_watch.cc read_scenarios.cc replica_oracle.cc run_inspector.cc run_key.cc run_report.cc
-          seed_runs.cc seed_tally.cc shrink.cc shrink_run.cc
-          sim.cc sim_main.cc status_line.cc trace.cc workload_set.cc
+          replica_agreement.cc seed_runs.cc seed_tally.cc service_run.cc shrink.cc shrink_run.cc
+          sim.cc sim_main.cc status_line.cc timeline.cc trace.cc workload_set.cc
   DEPS vlog_measure vlog_workloads
   HEADERS VirtualLogDeps::cli11)
-# The same with archives and vlog-kv, which need further libraries, and with a user's machine.
-vlog_library(sim SOURCES simulate.cc ../../env/real/shifted_clock.cc DEPS vlog_lab vlog_archive)
+# The same with archives, which need further libraries, and with a user's machine or service.
+vlog_library(sim SOURCES simulate.cc simulate_service.cc ../../env/real/shifted_clock.cc
+             DEPS vlog_lab vlog_archive)
+# The same with vlog-kv, which needs Lua.
+vlog_library(sim_all SOURCES all_features.cc DEPS vlog_sim)
 if(NOT TARGET vlog_lab)
   return()
 endif()
@@ -28,8 +31,8 @@ file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/proto/sim/runner/built_in.inc CONTEN
 target_include_directories(vlog_lab SYSTEM PRIVATE ${PROJECT_BINARY_DIR}/proto)
 set_source_files_properties(sim.cc sim_main.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-if(TARGET vlog_sim AND TARGET vlog_kv_workload)
-  target_compile_definitions(vlog_sim PRIVATE VLOG_SIMULATES_KV)
-  target_link_libraries(vlog_sim PUBLIC vlog_kv_workload)
+if(TARGET vlog_sim_all AND TARGET vlog_kv_workload)
+  target_compile_definitions(vlog_sim_all PRIVATE VLOG_SIMULATES_KV)
+  target_link_libraries(vlog_sim_all PUBLIC vlog_kv_workload)
 endif()
-vlog_cold(vlog_lab vlog_sim)
+vlog_cold(vlog_lab vlog_sim vlog_sim_all)

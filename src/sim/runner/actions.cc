@@ -38,11 +38,9 @@ struct Actions::Doing {
                         [&](const auto& who) { return self.Kill(who, kill.power, lasts); });
   }
   Status operator()(const scenario::Pause& pause) const {
-    if (pause.who.role == scenario::Process::Role::kClient)
-      return self.PauseClient(pause.who.number, lasts);
-    Status paused =
-        self.ForEach(pause.who, [&](const auto& who) { return self.faults_.Pause(who, lasts); });
-    if (paused.ok()) self.Tell("paused node");
+    const Status paused =
+        self.ForEach(pause.who, [&](const auto& who) { return self.Pause(who, lasts); });
+    if (paused.ok() && pause.who.role != Role::kClient) self.Tell("paused node");
     return paused;
   }
   Status operator()(const scenario::Cut& cut) const { return self.Cut(cut, lasts); }
@@ -53,13 +51,7 @@ struct Actions::Doing {
   Status operator()(const scenario::Clock& clock) const {
     scenario::Process who = clock.who.value_or(
         scenario::Process{Role::kNode, static_cast<uint32_t>(clock.node.value())});
-    if (who.role != Role::kClient)
-      return self.ForEach(who,
-                          [&](const auto& each) { return self.faults_.JumpClock(each, clock.by); });
-    if (!self.clients_.IsUp(who.number)) return absl::FailedPreconditionError("the client is down");
-    self.clients_.MoveClock(who.number, clock.by);
-    self.Tell("client clock jump");
-    return absl::OkStatus();
+    return self.ForEach(who, [&](const auto& each) { return self.ChangeClock(each, clock); });
   }
   Status operator()(const scenario::Load& load) const {
     self.clients_.SetLoad(load);
@@ -107,7 +99,14 @@ struct Actions::Doing {
   }
   Status operator()(const scenario::Admin& admin) const { return self.lifecycle_.Do(admin, lasts); }
   Status operator()(const scenario::Restart& restart) const {
-    return self.faults_.Restart(restart);
+    if (!restart.who) return self.faults_.Restart(restart);
+    return self.ForEach(*restart.who, [&](const scenario::Process& each) {
+      if (!restart.version && !self.clients_.IsUp(each.number))
+        return absl::FailedPreconditionError("the process is down");
+      self.clients_.Restart(each.number, restart.version);
+      self.Tell("restarted process");
+      return absl::OkStatus();
+    });
   }
   Status operator()(const scenario::Trim&) const {
     if (!self.clients_.Trim())
@@ -131,6 +130,8 @@ Status Actions::Do(scenario::Event* event, uint64_t pick) {
 
 // Puts a node or a client in the place of a role that chance or the log decides.
 Status Actions::Resolve(scenario::Process* who, uint64_t pick) const {
+  if (!who->kind.empty() && who->number == 0)
+    who->number = 1 + static_cast<uint32_t>(pick % scenario_.ClientsOf(*who).size());
   if (who->role == Role::kClient && who->number == 0) {
     if (scenario_.CountClients() == 0)
       return absl::FailedPreconditionError("there is no client in the scenario for this event");
@@ -145,12 +146,17 @@ Status Actions::Resolve(scenario::Process* who, uint64_t pick) const {
   }
   uint32_t owner = who->role == Role::kLeader ? clients_.NumberOf(roles_().owner) : 0;
   if (owner != 0) *who = {Role::kClient, owner};
+  if (who->role != Role::kClient || !who->kind.empty()) return absl::OkStatus();
+  if (const auto process = scenario_.ServiceProcessOf(who->number))
+    *who = {Role::kClient, process->number, "", process->kind};
   return absl::OkStatus();
 }
 
 std::vector<scenario::Process> Actions::Expand(const scenario::Process& who) const {
-  if (who.role != Role::kZone && who.role != Role::kAll) return {who};
   std::vector<scenario::Process> all;
+  for (const uint32_t client : scenario_.ClientsOf(who)) all.push_back({Role::kClient, client});
+  if (!who.kind.empty()) return all;
+  if (who.role != Role::kZone && who.role != Role::kAll) return {who};
   for (uint64_t node : members_) {
     if (who.role == Role::kAll || scenario_.ZoneOf(NodeId(node)) == who.zone)
       all.push_back({Role::kNode, static_cast<uint32_t>(node)});
@@ -177,13 +183,51 @@ Status Actions::Cut(scenario::Cut cut, Faults::Lasts lasts) {
       cut.from.emplace_back(*node);
     }
   }
-  if (cut.to.empty()) cut.to = std::vector<NodeId>(members_.begin(), members_.end());
+  const bool from_all = cut.to.empty();
+  if (from_all) cut.to = std::vector<NodeId>(members_.begin(), members_.end());
   for (NodeId node : cut.from) std::erase(cut.to, node);
   if (cut.to.empty())
     return absl::FailedPreconditionError("no node is on the other side of the partition");
   if (cut.one_way) Tell("one-way cut");
   if (who.role != Role::kClient) return faults_.Cut(cut, lasts);
-  faults_.CutClient(clients_.HostOf(who.number), cut, lasts);
+  for (const scenario::Process& each : Expand(who)) CutClient(each.number, cut, from_all, lasts);
+  return absl::OkStatus();
+}
+
+void Actions::CutClient(uint32_t number, const scenario::Cut& cut, bool from_all,
+                        Faults::Lasts lasts) {
+  const std::string host = clients_.HostOf(number);
+  std::vector<std::string> others;
+  others.reserve(cut.to.size());
+  for (const NodeId node : cut.to) others.push_back(NodeWorld::Host(node.value()));
+  for (const scenario::ServiceProcess& each : scenario_.ServiceProcesses()) {
+    if (from_all && each.node == 0 && each.name() != host) others.push_back(each.name());
+  }
+  faults_.CutClient(host, others, cut, lasts);
+}
+
+Status Actions::Pause(const scenario::Process& who, Faults::Lasts lasts) {
+  if (who.role == Role::kClient) return PauseClient(who.number, lasts);
+  const StatusOr<uint64_t> node = faults_.NumberOf(who);
+  const Status paused = faults_.Pause(who, lasts);
+  VLOG_RETURN_IF_ERROR(paused);
+  for (const env::LifeId life : clients_.LivesOn(*node)) faults_.Freeze(life, lasts);
+  return absl::OkStatus();
+}
+
+Status Actions::ChangeClock(const scenario::Process& who, const scenario::Clock& clock) {
+  if (who.role != Role::kClient) return faults_.ChangeClock(who, clock);
+  if (clock.percent) {
+    if (!clients_.SetClockRate(who.number, *clock.percent))
+      return absl::FailedPreconditionError("the clock of a writer or reader keeps its rate");
+    faults_.UndoAtHealing(
+        [&clients = clients_, number = who.number] { clients.SetClockRate(number, 0); });
+    Tell("clock rate");
+    return absl::OkStatus();
+  }
+  if (!clients_.IsUp(who.number)) return absl::FailedPreconditionError("the client is down");
+  clients_.MoveClock(who.number, clock.by);
+  Tell("client clock jump");
   return absl::OkStatus();
 }
 
@@ -194,7 +238,8 @@ Status Actions::ResolveRoles(scenario::Event* event, uint64_t pick) const {
         if constexpr (std::is_same_v<Each, scenario::Cut>) {
           if (each.from.empty() && !each.who) each.who = {Role::kAny};
           if (each.who) return Resolve(&*each.who, pick);
-        } else if constexpr (std::is_same_v<Each, scenario::Clock>) {
+        } else if constexpr (std::is_same_v<Each, scenario::Clock> ||
+                             std::is_same_v<Each, scenario::Restart>) {
           if (each.who) return Resolve(&*each.who, pick);
         } else if constexpr (requires { each.who; }) {
           // No procedure is about a client.

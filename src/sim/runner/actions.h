@@ -41,12 +41,15 @@ class Actions {
 
  private:
   struct Doing;
-  // The members that `who` stands for: one, or those of a zone.
+  // The members that `who` stands for: one, or those of a zone. For a kind, its clients.
   std::vector<scenario::Process> Expand(const scenario::Process& who) const;
   // OK if `act` succeeds for any of them.
   Status ForEach(const scenario::Process& who,
                  const std::function<Status(const scenario::Process&)>& act) const;
   Status Kill(const scenario::Process& who, bool power, Faults::Lasts lasts);
+  Status Pause(const scenario::Process& who, Faults::Lasts lasts);
+  Status ChangeClock(const scenario::Process& who, const scenario::Clock& clock);
+  void CutClient(uint32_t number, const scenario::Cut& cut, bool from_all, Faults::Lasts lasts);
   Status Cut(scenario::Cut cut, Faults::Lasts lasts);
   Status Resolve(scenario::Process* who, uint64_t pick) const;
   Status KillClient(uint32_t number, Faults::Lasts lasts);

@@ -8,6 +8,7 @@
 namespace vlog::testing {
 
 std::string Clients::HostOf(const scenario::Scenario& scenario, uint32_t number) {
+  if (const auto process = scenario.ServiceProcessOf(number)) return process->name();
   uint32_t writers = scenario.write.writers;
   if (number <= writers) return "writer" + std::to_string(number);
   uint32_t before = writers + scenario.readers;
@@ -19,11 +20,12 @@ std::string Clients::HostOf(const scenario::Scenario& scenario, uint32_t number)
   return "reader" + std::to_string(number - writers);
 }
 
-Clients::Clients(const scenario::Scenario& scenario, env::SimWorld& world, HistoryRecorder& history,
+Clients::Clients(const scenario::Scenario& scenario, NodeWorld& nodes, HistoryRecorder& history,
                  Observations& seen, NewClient new_client,
                  const std::vector<std::unique_ptr<Workload>>& workloads)
     : scenario_(scenario),
-      world_(world),
+      nodes_(nodes),
+      world_(nodes.world),
       history_(history),
       seen_(seen),
       new_client_(std::move(new_client)),
@@ -40,11 +42,13 @@ Clients::Clients(const scenario::Scenario& scenario, env::SimWorld& world, Histo
             }
             return false;
           }) {
-  if (scenario.poisson) schedule_.UsePoissonArrivals(world.Stream("arrivals").Next());
+  if (scenario.poisson) schedule_.UsePoissonArrivals(world_.Stream("arrivals").Next());
   for (const auto& workload : workloads) {
     for (uint32_t index = 0; index < workload->context().run.clients; ++index) {
       all_.emplace_back().workload = workload.get();
       all_.back().index = index;
+      if (const auto process = scenario.ServiceProcessOf(static_cast<uint32_t>(all_.size())))
+        all_.back().node = process->node;
     }
   }
 }
@@ -87,20 +91,54 @@ void Clients::Start(uint32_t number) {
   Connect(number);
 }
 
-void Clients::Connect(uint32_t number) {
+void Clients::Connect(uint32_t number, Duration delay) {
   if (stopped_) return;
   Client& client = all_.at(number - 1);
+  client.wanted = true;
+  client.node_life = NodeLifeOf(client);
+  if (client.node != 0 && (client.node_life == 0 || world_.IsPaused(client.node_life))) return;
+  const bool user_code = scenario_.ServiceProcessOf(number).has_value();
   ++client.lives;
   client.clock_error = Duration(0);
-  client.client =
-      new_client_(HostOf(number), client.workload == nullptr ? LogOfClient(scenario_, number)
-                                                             : client.workload->context().run.name);
+  client.client = new_client_(
+      HostOf(number), {.log = client.workload == nullptr ? LogOfClient(scenario_, number)
+                                                         : client.workload->context().run.name,
+                       .user_code = user_code,
+                       .delay = user_code ? delay : Duration(0)});
+  client.client->env().SetClockRate(client.clock_percent);
   ++opening_;
+}
+
+env::LifeId Clients::NodeLifeOf(const Client& client) const {
+  return client.node != 0 && nodes_.IsUp(client.node) ? nodes_.env(client.node).life() : 0;
+}
+
+std::vector<env::LifeId> Clients::LivesOn(uint64_t node) const {
+  std::vector<env::LifeId> lives;
+  for (const Client& each : all_) {
+    if (each.node == node && each.client != nullptr) lives.push_back(each.client->env().life());
+  }
+  return lives;
+}
+
+void Clients::Restart(uint32_t number, std::optional<uint32_t> version) {
+  const Client& client = all_.at(number - 1);
+  if (version) client.workload->SetVersion(client.index, *version);
+  if (Kill(number)) Start(number);
+}
+
+bool Clients::SetClockRate(uint32_t number, int percent) {
+  Client& client = all_.at(number - 1);
+  if (client.workload == nullptr) return false;
+  client.clock_percent = percent;
+  if (client.client != nullptr) client.client->env().SetClockRate(percent);
+  return true;
 }
 
 bool Clients::Kill(uint32_t number) {
   Client& client = all_.at(number - 1);
   if (client.client == nullptr) return false;
+  client.wanted = false;
   NoteIfOpening(number, /*at_end=*/false);
   opening_ -= !client.works();
   client.client->Crash();
@@ -152,6 +190,11 @@ void Clients::MoveClock(uint32_t number, Duration by) {
 // As a service manager would.
 void Clients::Supervise(uint32_t number) {
   Client& client = all_[number - 1];
+  if (client.node != 0 && client.wanted &&
+      (client.client == nullptr || client.node_life != NodeLifeOf(client))) {
+    Kill(number);
+    Start(number);
+  }
   bool restarts = client.workload->TakeRestart(client.index);
   if (client.run == nullptr) return;
   if (client.run->has_value() && !(*client.run)->ok()) {
@@ -204,7 +247,7 @@ void Clients::Turn() {
     }
     // It found no cluster, or no majority of the metastore: it tries again.
     client.client.reset();
-    Connect(number);
+    Connect(number, std::chrono::milliseconds(200));
   }
 }
 

@@ -1,4 +1,5 @@
-// The clients of an experiment, numbered from 1: writers, readers, and those of each workload.
+// The clients of an experiment, numbered from 1: writers, readers, those of each workload, and the
+// processes of a service.
 #ifndef VLOG_SIM_RUNNER_CLIENTS_H_
 #define VLOG_SIM_RUNNER_CLIENTS_H_
 
@@ -17,13 +18,13 @@ namespace vlog::testing {
 class Clients {
  public:
   using NewClient =
-      std::function<std::unique_ptr<LabClient>(const std::string& host, const std::string& log)>;
-  Clients(const scenario::Scenario& scenario, env::SimWorld& world, HistoryRecorder& history,
+      std::function<std::unique_ptr<LabClient>(const std::string& host, LabClient::Target target)>;
+  Clients(const scenario::Scenario& scenario, NodeWorld& nodes, HistoryRecorder& history,
           Observations& seen, NewClient new_client,
           const std::vector<std::unique_ptr<Workload>>& workloads);
   ~Clients() { Stop(); }
 
-  // REQUIRES: the client is down. Nothing happens after Stop().
+  // REQUIRES: the client is down. Nothing happens after Stop(). One on a node waits for that node.
   void Start(uint32_t number);
   void StartAll();
   // False: it is down already.
@@ -36,6 +37,10 @@ class Clients {
   void SetLoad(const scenario::Load& load);
   // Until its next start. REQUIRES: it is up.
   void MoveClock(uint32_t number, Duration by);
+  // See env::SimEnv::SetClockRate(); also for its next lives. False: it is a writer or reader.
+  bool SetClockRate(uint32_t number, int percent);
+  // One that is down only gets the version. REQUIRES: it belongs to a workload.
+  void Restart(uint32_t number, std::optional<uint32_t> version);
   // After each step of the world: who has the log open begins to work.
   void Turn();
 
@@ -45,6 +50,8 @@ class Clients {
   // 0: no client has this host.
   uint32_t NumberOf(const std::string& host) const;
   env::LifeId LifeOf(uint32_t number) const { return all_.at(number - 1).client->env().life(); }
+  // Of those that run on this node.
+  [[nodiscard]] std::vector<env::LifeId> LivesOn(uint64_t node) const;
   bool AllWork() const;
   // Whether every client that works has the node's address.
   bool AllKnow(uint64_t node, const env::Address& address) const;
@@ -68,17 +75,25 @@ class Clients {
     Workload* workload = nullptr;  // of which it is the client `index`
     uint32_t index = 0;
     Outcome<Status> run;
+    int clock_percent = 0;
+    uint64_t node = 0;  // whose life it shares; 0: none
+    env::LifeId node_life = 0;
+    bool wanted = false;  // it starts as soon as its node runs
 
     bool works() const { return work != nullptr || run != nullptr; }
   };
-  void Connect(uint32_t number);
+  // Only the process of a service takes the `delay`.
+  void Connect(uint32_t number, Duration delay = Duration(0));
   measure::LoadOptions LoadOf(uint32_t writer) const;
   void NoteIfOpening(uint32_t number, bool at_end);
   bool IsOpening(uint32_t number) const;
   void Work(uint32_t number);
   void Supervise(uint32_t number);
+  // 0: the client's node is down.
+  [[nodiscard]] env::LifeId NodeLifeOf(const Client& client) const;
 
   const scenario::Scenario& scenario_;
+  NodeWorld& nodes_;
   env::SimWorld& world_;
   HistoryRecorder& history_;
   Observations& seen_;

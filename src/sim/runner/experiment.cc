@@ -6,7 +6,9 @@
 
 #include "client/access.h"
 #include "sim/runner/experiment_run.h"
+#include "sim/runner/service_run.h"
 #include "sim/runner/swap_rule.h"
+#include "sim/runner/timeline.h"
 #include "sim/scenario/draw.h"
 #include "sim/scenario/parse.h"
 #include "sim/trace/messages.h"
@@ -98,7 +100,7 @@ RunReport Experiment::Run(bool may_be_vacuous) {
   seen_.End();
   counters_.Sample(world().now() - seen_.start());
   if (!seen_.segments().empty()) segments_ = seen_.segments().rbegin()->first.value() + 1;
-  report_.ended = seen_.started() ? world().now() - seen_.start() : Duration(0);
+  report_.ended = Elapsed();
   events_.unstarted += lifecycle_.queued();
   AwaitAnswers();
   if (scenario_.lasting > Duration(0) && Fine()) Outlast();
@@ -169,9 +171,9 @@ bool Experiment::Begin() {
     return Fail(absl::IsInvalidArgument(problem) ? "log" : "start", Message(problem));
   if (!SetUpLogs() || (scenario_.resting > Duration(0) && !MeasureIdleness())) return false;
   clients_ = std::make_unique<Clients>(
-      scenario_, world(), history_, seen_,
-      [this](const std::string& host, const std::string& log) {
-        return NewClient(host, {log}, env::PeerKind::kClient);
+      scenario_, nodes_, history_, seen_,
+      [this](const std::string& host, LabClient::Target target) {
+        return NewClient(host, std::move(target), env::PeerKind::kClient);
       },
       workloads_);
   clients_->StartAll();
@@ -181,7 +183,7 @@ bool Experiment::Begin() {
   return true;
 }
 
-std::unique_ptr<Workload> Experiment::NewWorkload(const scenario::Run& run) {
+WorkloadContext Experiment::ContextOf(const scenario::Run& run) {
   auto fail = [this](const std::string& rule, const std::string& why) { report_.Fail(rule, why); };
   auto begin = [this, watched = run.name == watched_](const std::string& host) -> Served {
     const Served timed = watched ? seen_.OnOperation(host) : nullptr;
@@ -191,16 +193,21 @@ std::unique_ptr<Workload> Experiment::NewWorkload(const scenario::Run& run) {
       served_ += !at || report_.ended > Duration(0) ? 0 : 1;
     };
   };
-  return options_.kinds.workloads.at(run.name)({nodes_, scenario_, history_, run, seed_,
-                                                KindsOfSwaps(scenario_, options_.kinds), fail,
-                                                begin});
+  return {nodes_, scenario_, history_, run, seed_, KindsOfSwaps(scenario_, options_.kinds),
+          fail,   begin};
 }
 
 bool Experiment::SetUpLogs() {
   if (watched_ == kLabLog) logs_ = PlainLogs(scenario_);
-  for (const scenario::Run& run : scenario_.runs) {
-    for (std::string& log : workloads_.emplace_back(NewWorkload(run))->logs())
-      logs_.push_back(std::move(log));
+  for (const scenario::Run& run : scenario_.runs)
+    workloads_.push_back(options_.kinds.workloads.at(run.name)(ContextOf(run)));
+  if (const auto count = static_cast<uint32_t>(scenario_.ServiceProcesses().size()); count > 0) {
+    workloads_.push_back(
+        std::make_unique<ServiceRun>(ContextOf({scenario_.service.logs.front(), count}),
+                                     *options_.kinds.service, [this] { return Elapsed(); }));
+  }
+  for (const auto& workload : workloads_) {
+    for (std::string& log : workload->logs()) logs_.push_back(std::move(log));
   }
   lifecycle_.SetLogs(logs_);
   operators_->AlsoSwap({logs_.begin() + 1, logs_.end()});
@@ -328,9 +335,14 @@ void Experiment::Happen(size_t number, uint64_t occurrence, Actions& actions) {
   }
   ++times_[number];
   history_.Note(scenario::Print(event));
+  AddToTimeline(scenario::Print(event));
   seen_.OnEvent(number, event);
   availability_.OnEvent(world().now() - seen_.start(), event);
   report_.happened.emplace_back(number, scenario::Print(TimedEvent{scenario::At{at}, event}));
+}
+
+void Experiment::AddToTimeline(const std::string& event) {
+  if (!scenario_.service.empty()) AddFaultToTimeline(Elapsed(), event);
 }
 
 const std::vector<SwapRun>& Experiment::Swaps() const {

@@ -16,7 +16,7 @@ void Experiment::AwaitAnswers() {
   waited_until_ = world().now();
   auto answered = [&] {
     if (seen_.HasOpenOperations()) waited_until_ = world().now();
-    if (scenario_.Measures() || scenario_.runs.empty()) return !meter.Waits();
+    if (scenario_.Measures() || !scenario_.HasWorkloads()) return !meter.Waits();
     // Such a run may trim records that no reader has seen, and it reports only its writes.
     return !seen_.HasOpenOperations() && !seen_.HasOpenAppends();
   };
@@ -84,10 +84,12 @@ bool Experiment::Heal() {
 
 void Experiment::FinishWorkloads() {
   if (!Heal()) return;
+  AddToTimeline("all faults are healed");
   finishing_since_ = world().now();
   clients_->StopWritersAndReaders();
   std::vector<std::string> logs;
   for (const auto& driver : drivers_) logs.push_back(driver->log().name());
+  if (!scenario_.service.empty()) logs = scenario_.service.logs;
   if (!CheckReplicas(*drivers_.front(), logs)) return;
   std::vector<Outcome<Status>> ends;
   ends.reserve(workloads_.size());
@@ -210,7 +212,7 @@ void Experiment::Finish() {
     Fail("stale read", "a replica's read missed an acknowledged command");
   const uint64_t reads = seen_.meter().series(scenario::Operation::kRead).all().answered;
   if ((scenario_.write.writers > 0 || watched_ != kLabLog) &&
-      seen_.acked() + served_ + reads == 0 && !may_be_vacuous_)
+      seen_.acked() + served_ + reads == 0 && !may_be_vacuous_ && scenario_.service.empty())
     Fail("vacuous", "no append was acknowledged");
   Judge();
   report_.trace_hash = world().trace_hash();

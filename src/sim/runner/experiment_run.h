@@ -55,7 +55,7 @@ class Experiment {
   // ---- before the start ----
 
   bool Begin();
-  std::unique_ptr<Workload> NewWorkload(const scenario::Run& run);
+  WorkloadContext ContextOf(const scenario::Run& run);
   bool SetUpLogs();
   bool Fail(const std::string& rule, const std::string& why);
   // Steps the world, with all that comes after each step, until then.
@@ -85,6 +85,8 @@ class Experiment {
   // A message has come to where some event waits for one like it.
   void OnFrame(const trace::SeenFrame& frame);
   void Happen(size_t number, uint64_t occurrence, Actions& actions);
+  Duration Elapsed() { return seen_.started() ? world().now() - seen_.start() : Duration(0); }
+  void AddToTimeline(const std::string& event);
   const std::vector<SwapRun>& Swaps() const;
   Roles RolesNow();
   // The newest chain that any client knows.

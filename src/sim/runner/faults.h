@@ -46,12 +46,14 @@ class Faults {
   void Freeze(env::LifeId life, Lasts lasts);
   Status Restart(const scenario::Restart& restart);
   Status Cut(const scenario::Cut& cut, Lasts lasts);
-  // Between a client's host and the nodes `cut.to`.
-  void CutClient(const std::string& host, const scenario::Cut& cut, Lasts lasts);
+  // Between a client's host and `others`.
+  void CutClient(const std::string& host, const std::vector<std::string>& others,
+                 const scenario::Cut& cut, Lasts lasts);
   Status Lose(double share, Lasts lasts, NodeId node = NodeId());
   void DropConnects(uint64_t node, Instant until);
   Status Break(const scenario::Disk& disk, Lasts lasts);
-  Status JumpClock(const scenario::Process& who, Duration by);
+  // A new rate lasts until Heal().
+  Status ChangeClock(const scenario::Process& who, const scenario::Clock& clock);
   // A copy of a disk is being tried, which other faults would interrupt.
   bool tries_a_copy() const { return copies_.busy(); }
   void Slow(const std::string& host, const std::vector<NodeId>& to, Duration by, Lasts lasts);
@@ -62,6 +64,8 @@ class Faults {
   StatusOr<uint64_t> NumberOf(const scenario::Process& who) const;
   // Undone at that time, or by Heal(), whichever comes first.
   void UndoAt(Instant when, std::function<void()> undo);
+  // For what lasts until Heal() and excuses no stall, as the rate of a clock.
+  void UndoAtHealing(std::function<void()> undo) { at_healing_.push_back(std::move(undo)); }
   void Heal();
 
   // After each step: undoes what is due, and lets a node that cannot go on end and start again, as
@@ -124,6 +128,7 @@ class Faults {
   const uint64_t weak_disk_;
   DiskCopies copies_;
   std::list<Undo> undos_;
+  std::vector<std::function<void()>> at_healing_;
   std::map<std::tuple<std::string, std::string, bool>, int> blocks_;
   std::set<uint64_t> hung_;
   std::map<std::pair<uint64_t, uint64_t>, int> cuts_;  // how many cuts hold each direction

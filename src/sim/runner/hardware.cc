@@ -10,7 +10,7 @@ void SetUpHardware(const scenario::Scenario& scenario, NodeWorld* nodes) {
   // Small journal files are reused often, which finds bugs but costs more than real ones do.
   // Snapshots need larger ones.
   auto small = [](const scenario::Run& run) { return run.name == "mixed" || run.name == "rivals"; };
-  if (!scenario.Measures() && std::ranges::all_of(scenario.runs, small))
+  if (!scenario.Measures() && scenario.service.empty() && std::ranges::all_of(scenario.runs, small))
     nodes->SetSegmentBytes(2 * MaxBatchBytes(scenario.write.bytes));
   nodes->SetProtocolLimits(scenario.limits);
   nodes->fabric.SetDelay(scenario.delay.least, scenario.delay.most);

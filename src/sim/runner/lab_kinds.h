@@ -13,6 +13,7 @@ namespace vlog::testing {
 
 struct Bucket;
 struct SimMachine;
+struct SimService;
 class Workload;
 struct WorkloadContext;
 // By the name after `run`.
@@ -26,13 +27,13 @@ struct LabKinds {
   NodeWorld::ClientKinds clients = client::RegisterKinds;
   // What the methods of other kinds are called, for `when MESSAGE reaches N` and for drawings.
   std::map<rpc::Method, std::string> messages = {};
-  // WithAllFeatures() in simulate.h adds kv and archives.
   Workloads workloads = BuiltInWorkloads();
-  std::function<keep::Driver(Bucket&)> archiver = {};
-  const SimMachine* machine = nullptr;  // set by SimulateMachine()
-  std::string loglet = {};              // --loglet
-  bool allow_stalls = false;            // --allow-stalls
-  bool allow_protocol_errors = false;   // --allow-protocol-errors
+  std::function<keep::Driver(Bucket&)> archiver = {};  // see WithArchives() in simulate.h
+  const SimMachine* machine = nullptr;                 // set by SimulateMachine()
+  std::string loglet = {};                             // --loglet
+  bool allow_stalls = false;                           // --allow-stalls
+  bool allow_protocol_errors = false;                  // --allow-protocol-errors
+  const SimService* service = nullptr;                 // set by SimulateService()
 };
 
 }  // namespace vlog::testing

@@ -42,8 +42,9 @@ Task<void> CollectError(std::string log, Task<Status> task, Status* first) {
 }  // namespace
 
 std::string WatchedLog(const scenario::Scenario& scenario) {
-  bool plain = scenario.write.writers + scenario.readers > 0 || scenario.runs.empty();
-  return plain ? kLabLog : scenario.runs.front().name;
+  bool plain = scenario.write.writers + scenario.readers > 0 || !scenario.HasWorkloads();
+  if (plain) return kLabLog;
+  return scenario.runs.empty() ? scenario.service.logs.front() : scenario.runs.front().name;
 }
 
 std::string LogOfClient(const scenario::Scenario& scenario, uint32_t number) {

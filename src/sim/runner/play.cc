@@ -15,6 +15,7 @@
 #include "sim/runner/coverage.h"
 #include "sim/runner/experiment.h"
 #include "sim/runner/run_key.h"
+#include "sim/runner/service_run.h"
 #include "sim/runner/shrink.h"
 #include "sim/runner/shrink_run.h"
 #include "sim/runner/sim.h"
@@ -92,8 +93,7 @@ std::function<RunReport(uint64_t)> Play::Runner(const scenario::Scenario& scenar
     RunReport report = once(seed);
     const bool repeats = brief() && report.ok() && seed % SeedTally::kRepeatEvery == 0;
     if (repeats && once(seed).trace_hash != report.trace_hash)
-      report.Fail("not deterministic",
-                  "a second run with the same seed has a different trace hash");
+      report.Fail(kNotDeterministic, "a second run with the same seed has a different trace hash");
     return report;
   };
 }
@@ -128,7 +128,9 @@ int Play::Run() {
       compared_.pop_back();
       continue;
     }
-    std::string tables = (brief() ? "" : Tables(compared_.back(), measures_)) +
+    std::string tables = (brief() || (kinds_.service != nullptr && !measures_)
+                              ? ""
+                              : Tables(compared_.back(), measures_)) +
                          (options_.by_host ? HostTable(compared_.back()) : "");
     if (!tables.empty() && !IsOutputTaken(options_)) Say(tables + "\n");
     if (Status written = WriteFigures(); !written.ok()) return Refuse(Message(written));
@@ -143,7 +145,9 @@ int Play::Run() {
 int Play::PlayFile(const std::string& file) {
   StatusOr<std::string> text;
   if (!options_.brief) text = env::ReadUserFile(file, scenario::kMostFileMib);
-  built_in_ = text.ok() ? nullptr : FindSimScenario(file);
+  if (!text.ok() && kinds_.service != nullptr && file == kServiceSchedule)
+    text = Declared(*kinds_.service).RandomSchedule();
+  built_in_ = text.ok() || kinds_.service != nullptr ? nullptr : FindSimScenario(file);
   if (built_in_ != nullptr) text = built_in_->text;
   const bool bare = file.find_first_of("./") == std::string::npos;
   if (!text.ok())
@@ -201,7 +205,8 @@ int Play::PlayScenario(const std::string& file, const scenario::Scenario& scenar
   PlayResult result(file, scenario);
   SeedRuns runs = Runs();
   StatusLine status;
-  uint64_t first_hash = 0;
+  std::optional<std::pair<uint64_t, uint64_t>> repeated;  // a seed, and its trace hash
+  const bool has_service = kinds_.service != nullptr;
   std::vector<measure::Variant>& variants = compared_.back().variants;
   variants.push_back({scenario.choices, scenario.log.kind, scenario.end - scenario.warmup});
   variants.back().mode = scenario.ModeName();
@@ -216,7 +221,9 @@ int Play::PlayScenario(const std::string& file, const scenario::Scenario& scenar
   runs.EchoOutput(seeds == 1 && !brief());
   const auto run = Runner(scenario, {kinds_, prints_history, false, "", wants_figures()});
   runs.Run(run, Seeds(first, seeds, result, tally), [&](uint64_t seed, const RunReport& report) {
-    if (seed == first) first_hash = report.trace_hash;
+    // Of a service, a failure is the run that most needs to replay.
+    if (seed == first && !repeated) repeated = {seed, report.trace_hash};
+    if (has_service && !report.ok() && result.ok()) repeated = {seed, report.trace_hash};
     ++seeds_run_;
     result.Add(seed, report);
     if (wants_figures()) variants.back().Add({seed, report.ok(), report.failed, report.figures});
@@ -226,9 +233,12 @@ int Play::PlayScenario(const std::string& file, const scenario::Scenario& scenar
                              " seeds, ", result.failed(), " failed"));
     return report.rule != kNoProgress;
   });
-  if (!brief() && result.ok() && (result.seeds() >= kSeedsForARepeat || has_machine)) {
-    Runs().Run(scenario, From(first, 1), [&](uint64_t seed, const RunReport& report) {
-      if (report.trace_hash != first_hash) result.AddUnlike(seed);
+  const bool repeats = has_service
+                           ? !result.HasBroken(kNotDeterministic) && !result.HasBroken(kNoProgress)
+                           : result.ok() && (result.seeds() >= kSeedsForARepeat || has_machine);
+  if (!brief() && repeats && repeated) {
+    Runs().Run(scenario, From(repeated->first, 1), [&](uint64_t seed, const RunReport& report) {
+      if (report.trace_hash != repeated->second) result.AddUnlike(seed, report.timeline);
       return true;
     });
   }
@@ -329,6 +339,8 @@ void Play::TellSmallest(const scenario::Scenario& scenario, const BrokenRule& br
   Say(absl::StrCat("  The smallest scenario with this failure fails in ", shrunk.failed, " of ",
                    shrunk.seeds, " seeds, such as seed ", shrunk.seed, " (", shrunk.runs, " runs, ",
                    took, " s):\n\n", Indented(text), "\n"));
+  if (env::ProgramTime() - start >= options_.shrink_for)
+    Say("  The time for shrinking has run out; a higher --shrink may find a smaller scenario.\n");
   if (options_.smallest.empty()) return;
   Status written =
       WriteSmallest(shrunk.scenario, absl::StrCat("# Fails in ", shrunk.failed, " of ",

@@ -44,6 +44,8 @@ struct PlayOptions {
 };
 
 inline constexpr char kMachineWorkload[] = "machine";
+// The only built-in simulation of a service.
+inline constexpr const char* kServiceSchedule = "random";
 
 // As scenario::ParseScenarios(), for this program. A user's machine runs in every scenario, and
 // replaces the workloads of a built-in one.

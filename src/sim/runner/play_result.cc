@@ -55,7 +55,7 @@ void PlayResult::Add(uint64_t seed, const RunReport& report) {
     pause_seed_ = seed;
   }
   for (const auto& [event, line] : report.happened) {
-    if (event != scenario::kDrawnEvent) ++happened_.at(event);
+    if (event < scenario::kDrawnEvent) ++happened_.at(event);
   }
   for (const auto& [fault, count] : report.faults) faults_[fault].Add(count);
   if (report.ok()) return;
@@ -67,10 +67,15 @@ void PlayResult::Add(uint64_t seed, const RunReport& report) {
   }
 }
 
-void PlayResult::AddUnlike(uint64_t seed) {
-  BrokenRule& broken = broken_["not deterministic"];
+void PlayResult::AddUnlike(uint64_t seed, const std::string& timeline) {
+  BrokenRule& broken = broken_[kNotDeterministic];
   broken = {1, seed, {}};
-  broken.report.Fail("not deterministic", "a second run with the same seed behaved differently");
+  broken.report.Fail(kNotDeterministic, "a second run with the same seed behaved differently");
+  if (!scenario_.service.empty()) {
+    broken.report.why +=
+        "; take times and random numbers only from the Process, and use no thread or file" +
+        timeline;
+  }
 }
 
 void PlayResult::Finish() {
@@ -111,8 +116,10 @@ std::string PlayResult::Text(const std::string& rule, const BrokenRule& broken) 
 
 std::string PlayResult::Text() const {
   std::string seeds = absl::StrCat(seeds_, seeds_ == 1 ? " seed" : " seeds");
-  std::string text = absl::StrCat(NameOf(file_, scenario_), ok() ? ": ok" : ": FAILED", ", ", seeds,
-                                  ", ", acked_, " appends acknowledged, ", swaps_, " swaps");
+  std::string text =
+      absl::StrCat(NameOf(file_, scenario_), ok() ? ": ok" : ": FAILED", ", ", seeds, ", ", acked_,
+                   scenario_.service.empty() ? " appends acknowledged, " : " reports of progress, ",
+                   swaps_, " swaps");
   if (failed_appends_ > 0) absl::StrAppend(&text, ", ", failed_appends_, " appends failed");
   if (longest_pause_ > Duration(0)) {
     absl::StrAppend(&text, ", longest write stall ", Milliseconds(longest_pause_), " (seed ",

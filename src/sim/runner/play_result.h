@@ -27,7 +27,7 @@ class PlayResult {
 
   void Add(uint64_t seed, const RunReport& report);
   // A second run with this seed was another one.
-  void AddUnlike(uint64_t seed);
+  void AddUnlike(uint64_t seed, const std::string& timeline = "");
   // What no single run can tell: an event that happened with no seed. After the last Add().
   void Finish();
 
@@ -38,6 +38,7 @@ class PlayResult {
   uint64_t failed() const { return failed_; }
   // The one with the lowest seed; null: none.
   const BrokenRule* FirstFailure() const;
+  [[nodiscard]] bool HasBroken(const std::string& rule) const { return broken_.contains(rule); }
   const std::map<std::string, FaultCount>& faults() const { return faults_; }
   // Some lines, each with its end.
   std::string Text() const;

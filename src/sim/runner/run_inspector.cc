@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "sim/workloads/machine_driver.h"
 
 namespace vlog::testing {
 namespace {
@@ -31,7 +32,22 @@ RunInspector::RunInspector(const scenario::Scenario& scenario, uint64_t seed, Re
       oracle_(oracle),
       report_(report),
       dice_(static_cast<uint32_t>(seed)),
-      next_disk_read_(kFirstDiskRead + seed % (kFirstDiskRead * kDiskReadSpacing)) {}
+      next_disk_read_(kFirstDiskRead + seed % (kFirstDiskRead * kDiskReadSpacing)) {
+  for (const scenario::ServiceProcess& each : scenario.ServiceProcesses())
+    service_.insert(each.name());
+}
+
+void RunInspector::OnApplied(const env::AppliedEntry& entry) {
+  const std::string found = replicas_.Compare(entry);
+  if (!found.empty()) report_.Fail(kReplicasDiffer, found);
+}
+
+void RunInspector::OnReplicaStopped(const std::string& process, const Status& why) {
+  const bool outdated = HasCause(why, kCauseProgramOutdated);
+  if (!outdated && !absl::IsInternal(why)) return;
+  report_.Fail(outdated ? "a replica is outdated" : "the machine fails",
+               absl::StrCat("a replica of ", process, " has stopped: ", Message(why)));
+}
 
 bool RunInspector::IsCheckDue(size_t bytes) {
   const uint64_t one_in = (1 + bytes / kBytesACheck) * (measures_ ? kRarerWhenMeasuring : 1);

@@ -6,10 +6,12 @@
 #include <cstdint>
 #include <map>
 #include <random>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "env/inspector.h"
+#include "sim/runner/replica_agreement.h"
 #include "sim/runner/replica_oracle.h"
 #include "sim/runner/run_report.h"
 #include "sim/scenario/scenario.h"
@@ -33,6 +35,11 @@ class RunInspector final : public env::Inspector {
   void OnPromised(const env::Promiser& who, const env::Promise& answered,
                   const env::Promise& stored) override;
   void OnRecovered(const env::Promiser& who, const env::Promise& held) override;
+  [[nodiscard]] bool WatchesReplicasOf(const std::string& process) const override {
+    return service_.contains(process);
+  }
+  void OnApplied(const env::AppliedEntry& entry) override;
+  void OnReplicaStopped(const std::string& process, const Status& why) override;
 
   // After each step.
   void Turn() {
@@ -50,6 +57,8 @@ class RunInspector final : public env::Inspector {
   RunReport& report_;
   std::minstd_rand dice_;  // The run must not depend on the samples.
   std::map<std::string, std::string> agreed_;
+  std::set<std::string> service_;  // the names of its processes
+  ReplicaAgreement replicas_;
   // The last answered promise of each replica, by subject.
   std::map<std::string, std::map<Replica, env::Promise>> promises_;
   std::map<LogletId, Offset> delivered_;  // of marked segments: the highest batch that was checked

@@ -18,6 +18,7 @@ namespace vlog::testing {
 
 inline constexpr char kCrash[] = "a crash";
 inline constexpr char kNoProgress[] = "livelock";
+inline constexpr const char* kNotDeterministic = "not deterministic";
 
 // Of one kind of fault.
 struct FaultCount {
@@ -53,6 +54,7 @@ struct RunReport {
   std::string history;                             // if it was asked for: JSON lines
   std::string trace;                               // the same: vlog-trace/1
   std::optional<MachineFinding> machine;           // set by the parent process, and not encoded
+  std::string timeline;                            // of a service; the same
 
   bool ok() const { return rule.empty(); }
   // By any process, whereas `swaps` counts those of the scenario's events.

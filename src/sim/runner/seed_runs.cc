@@ -3,6 +3,7 @@
 #include "absl/strings/str_split.h"
 #include "env/real/child_runs.h"
 #include "sim/runner/experiment.h"
+#include "sim/runner/timeline.h"
 
 namespace vlog::testing {
 namespace {
@@ -21,7 +22,8 @@ void ReadLastWords(const env::ChildRuns::Ended& ended, RunReport* report) {
   std::string said = errors.substr(line, errors.find('\n', check) - line);
   // The message may have values of this run in it.
   std::string condition = said.substr(said.find(kCheck));
-  report->Fail(condition.substr(0, condition.find(": ", kCheck.size())), said);
+  report->Fail(condition.substr(0, condition.find(": ", kCheck.size())),
+               said + (ended.doing.empty() ? "" : ", in " + ended.doing));
 }
 
 RunReport ReportOf(const env::ChildRuns::Ended& ended) {
@@ -81,6 +83,8 @@ void SeedRuns::Run(const std::function<RunReport(uint64_t seed)>& run, const Nex
     const env::ChildRuns::Ended one = children.Await();
     RunReport report = ReportOf(one);
     if (options_.kinds.machine != nullptr) AddReplay(*options_.kinds.machine, one, &report);
+    if (options_.kinds.service != nullptr) report.timeline = TimelineText(one.notes);
+    if (!report.ok()) report.why += report.timeline;
     if (!ended(one.id, report)) return;
   }
 }

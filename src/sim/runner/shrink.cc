@@ -94,7 +94,7 @@ class Shrinker {
       dropped |= Try(std::move(simpler));
     };
     attempt([&](Scenario& s) { s.readers = usual.readers; });
-    attempt([&](Scenario& s) { s.write = s.runs.empty() ? usual.write : scenario::Writers{0}; });
+    attempt([&](Scenario& s) { s.write = s.HasWorkloads() ? scenario::Writers{0} : usual.write; });
     for (size_t i = now_.runs.size(); i-- > 0;)
       attempt([&](Scenario& s) { s.runs.erase(s.runs.begin() + static_cast<ptrdiff_t>(i)); });
     attempt([&](Scenario& s) { s.logs = (s.logs + 1) / 2; });
@@ -161,7 +161,7 @@ class Shrinker {
 
 bool CanShrink(const std::string& rule) {
   constexpr std::string_view kExpected = "expected ";
-  if (!rule.starts_with(kExpected)) return rule != "vacuous" && rule != "not deterministic";
+  if (!rule.starts_with(kExpected)) return rule != "vacuous" && rule != kNotDeterministic;
   StatusOr<scenario::Expectation> expected =
       scenario::ParseExpectation(std::string_view(rule).substr(kExpected.size()));
   return expected.ok() && !std::holds_alternative<scenario::CountAtLeast>(*expected) &&
@@ -181,7 +181,7 @@ Scenario WrittenOut(const Scenario& scenario, const RunReport& run) {
   }
   for (const auto& [number, line] : run.happened) {
     if (!scenario::Repeats(scenario.events[number].when)) continue;
-    StatusOr<TimedEvent> event = scenario::ParseTimedEvent(line);
+    StatusOr<TimedEvent> event = scenario::ParseTimedEvent(line, scenario.service);
     VLOG_CHECK(event.ok(), "what is printed can be read");
     out.events.push_back(*std::move(event));
   }

@@ -11,6 +11,7 @@
 #include "sim/runner/arguments.h"
 #include "sim/runner/enumeration.h"
 #include "sim/runner/play.h"
+#include "sim/runner/service_run.h"
 #include "sim/runner/sim.h"
 
 namespace vlog::testing {
@@ -171,7 +172,15 @@ void WarnOfUnusedFlags(const CLI::App& app, const LabArguments& lab) {
 }
 
 StatusOr<int> RunArguments(const CLI::App& app, LabArguments lab, LabKinds kinds) {
+  if (kinds.service != nullptr && lab.play.files.empty())
+    lab.play.files.push_back(lab.scenario.empty() ? kServiceSchedule
+                                                  : std::exchange(lab.scenario, ""));
   WarnOfUnusedFlags(app, lab);
+  if (lab.list && kinds.service != nullptr) {
+    std::printf("# The built-in simulation '%s'\n%s", kServiceSchedule,
+                Declared(*kinds.service).RandomSchedule().c_str());
+    return 0;
+  }
   if (lab.list) {
     for (const SimScenario& scenario : SimScenarios())
       std::printf("%-14s %s\n", scenario.name.c_str(), scenario.about.c_str());
@@ -215,8 +224,9 @@ int RunSimProgram(CLI::App& app, int argc, char** argv, LabKinds kinds) {
       "Run scenario files or built-in simulations (--list) in a deterministic simulator with\n"
       "fault injection and virtual time. The same version, scenario and seed produce the same "
       "run.");
-  app.footer(absl::StrCat("Examples:\n  ", name, " race.vlog --seeds 100\n  ", name,
-                          " --seeds 200\n  ", name, " --scenario cluster --seed 17 --trace"));
+  app.footer(absl::StrCat(
+      "Examples:\n  ", name, " race.vlog --seeds 100\n  ", name, " --seeds 200\n  ", name,
+      kinds.service == nullptr ? " --scenario cluster" : "", " --seed 17 --trace"));
   LabArguments lab;
   lab.play.program = argv[0];
   AddArguments(app, &lab);

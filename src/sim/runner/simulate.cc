@@ -12,9 +12,10 @@
 namespace vlog::testing {
 
 int SimulateMachine(int argc, char** argv, SimMachine machine) {
-  VLOG_CHECK(machine.make && machine.command, "a SimMachine needs `make` and `command`");
+  VLOG_CHECK(machine.make && (machine.command || machine.command_for),
+             "a SimMachine needs `make`, and `command` or `command_for`");
   if (ServeMachineTrial(machine, env::StartDirectory())) return 0;
-  LabKinds kinds = WithAllFeatures({});
+  LabKinds kinds = WithArchives({});
   kinds.machine = &machine;
   kinds.workloads[kMachineWorkload] = [&machine](WorkloadContext context) {
     return NewMachineWorkload(std::move(context), machine);
@@ -22,13 +23,10 @@ int SimulateMachine(int argc, char** argv, SimMachine machine) {
   return SimMain(argc, argv, std::move(kinds));
 }
 
-LabKinds WithAllFeatures(LabKinds kinds) {
+LabKinds WithArchives(LabKinds kinds) {
   archive::Limits limits = SmallLimits();
   limits.file_bytes = 1 << 20;
   kinds.archiver = [limits](Bucket& bucket) { return DriverOf(bucket, limits); };
-#ifdef VLOG_SIMULATES_KV
-  kinds.workloads["kv"] = NewKvWorkload;
-#endif
   return kinds;
 }
 

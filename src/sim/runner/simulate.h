@@ -13,8 +13,8 @@ struct LabKinds;
 // arguments, which must lead to the same call.
 int SimulateMachine(int argc, char** argv, SimMachine machine);
 
-// Adds archives and the workload kv, for SimMain() in sim_main.h.
-LabKinds WithAllFeatures(LabKinds kinds);
+// Adds archives, for SimMain() in sim_main.h.
+LabKinds WithArchives(LabKinds kinds);
 
 }  // namespace vlog::testing
 

@@ -62,7 +62,7 @@ Status CheckPlace(const Scenario& scenario, const Place& place) {
 }
 
 Status NeedsWriters(const Scenario& scenario) {
-  if (scenario.runs.empty() || scenario.write.writers > 0) return absl::OkStatus();
+  if (!scenario.HasWorkloads() || scenario.write.writers > 0) return absl::OkStatus();
   return Refused(
       "this line applies to writers and not to workloads; add a line such as 'write 2 writers'");
 }
@@ -87,8 +87,17 @@ struct NamesChecker {
   }
   Status operator()(const Trim&) const { return NeedsWriters(scenario); }
   Status operator()(const Disk& e) const { return CheckNode(scenario, e.node); }
-  Status operator()(const Restart& e) const { return CheckNode(scenario, e.node); }
+  Status operator()(const Restart& e) const {
+    if (e.version > scenario.service.newest_version)
+      return Refused(
+          absl::StrCat("the service's newest_version is ", scenario.service.newest_version));
+    return e.who ? Check(*e.who) : CheckNode(scenario, e.node);
+  }
   Status operator()(const Clock& e) const {
+    if (e.percent && e.who && e.who->role == Process::Role::kClient && e.who->kind.empty() &&
+        e.who->number <= scenario.write.writers + scenario.readers &&
+        scenario.write.writers + scenario.readers > 0)
+      return Refused("writers and readers time the run, so their clocks keep their rate");
     return e.who ? Check(*e.who) : CheckNode(scenario, e.node);
   }
   Status operator()(const Lose& e) const {
@@ -118,6 +127,11 @@ struct NamesChecker {
 
   Status Check(const Process& who) const {
     if (who.role == Process::Role::kNode) return CheckNode(scenario, NodeId(who.number));
+    if (!who.kind.empty()) {
+      if (!scenario.ClientsOf(who).empty()) return absl::OkStatus();
+      return Refused(absl::StrCat("there is no ", who.kind, who.number, "; the last is ", who.kind,
+                                  scenario.ClientsOf({who.role, 0, "", who.kind}).size()));
+    }
     bool zone_exists = std::ranges::count(scenario.zones, who.zone, &Zone::name) > 0;
     if (who.role == Process::Role::kZone && !zone_exists) {
       return Refused("there is no zone " + Quoted(who.zone) +
@@ -128,7 +142,7 @@ struct NamesChecker {
     return Refused(absl::StrCat(
         "there is no client ", who.number, "; there are ", scenario.write.writers, " writers and ",
         scenario.readers, " readers",
-        scenario.runs.empty() ? "" : absl::StrCat(", and ", clients, " clients in all")));
+        !scenario.HasWorkloads() ? "" : absl::StrCat(", and ", clients, " clients in all")));
   }
 };
 
@@ -298,6 +312,8 @@ Status CheckSetting(const Scenario& scenario, std::string_view setting) {
                : Refused("'resting' needs 'lasting', whose faults it keeps");
   }
   if (setting == "lasting") {
+    if (!scenario.service.empty())
+      return Refused("'lasting' cannot judge a service; write the faults without 'for' instead");
     if (scenario.nodes < 3) return Refused("'lasting' needs at least three nodes");
     if (scenario.target == Target::kLoglet)
       return Refused("'lasting' needs a log, because a bare loglet has no failover");

@@ -16,6 +16,7 @@ struct Vocabulary {
   std::vector<std::string> kinds;     // of loglets
   std::vector<std::string> messages;  // for `when MESSAGE reaches N`
   std::vector<std::string> workloads = {};
+  Service service = {};
 };
 
 // kInvalidArgument: it names a kind or a message that is not there.

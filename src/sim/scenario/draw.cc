@@ -22,6 +22,7 @@ class AspectDice {
   T OneOf(std::initializer_list<T> values) {
     return values.begin()[dice_() % values.size()];
   }
+  uint64_t Below(uint64_t bound) { return dice_() % bound; }
 
  private:
   std::seed_seq sequence_;
@@ -49,6 +50,44 @@ bool SlowDownSwap(uint32_t percent, Duration end, TimedEvent* event) {
   uint64_t& rate = std::get<Sometimes>(event->when).a_second.thousandths;
   rate = rate * percent / 100;
   return rate > 0;
+}
+
+Process Named(const ServiceProcess& process) {
+  return {Process::Role::kClient, process.number, "", process.kind};
+}
+
+// Only leases, and the services that may use them, depend on the rates of clocks.
+void DrawClockRates(AspectDice dice, Scenario* scenario) {
+  std::vector<Clock> clocks;
+  uint32_t client = scenario->write.writers + scenario->readers;
+  for (const Run& run : scenario->runs) {
+    for (uint32_t i = 1; run.name == "leases" && i <= run.clients; ++i)
+      clocks.push_back({.who = Process{Process::Role::kClient, client + i}});
+    client += run.clients;
+  }
+  for (const ServiceProcess& each : scenario->ServiceProcesses())
+    clocks.push_back({.who = Named(each)});
+  if (clocks.empty() || dice.OneOf({true, false})) return;
+  for (uint64_t node = 1; node <= scenario->nodes; ++node) clocks.push_back({NodeId(node)});
+  for (Clock& clock : clocks) {
+    clock.percent = dice.OneOf({-10, 0, 10});
+    if (clock.percent != 0) scenario->events.push_back({At{Duration(0)}, clock});
+  }
+}
+
+// One process after the other, in the first two thirds of the run.
+void DrawUpgrade(AspectDice dice, Scenario* scenario) {
+  const uint32_t version = scenario->service.newest_version;
+  if (version == 0 || dice.Below(4) == 0) return;
+  std::vector<ServiceProcess> left = scenario->ServiceProcesses();
+  const Duration slot = scenario->end * 2 / 3 / static_cast<int64_t>(left.size() + 1);
+  for (Duration at = slot; !left.empty(); at += slot) {
+    std::swap(left[dice.Below(left.size())], left.back());
+    const Duration early = slot * static_cast<int64_t>(dice.Below(100)) / 100;
+    scenario->events.push_back({At{std::chrono::floor<milliseconds>(at - early)},
+                                Restart{.who = Named(left.back()), .version = version}});
+    left.pop_back();
+  }
 }
 
 void Vary(uint64_t seed, Scenario* scenario, std::vector<size_t>* kept) {
@@ -110,8 +149,10 @@ void Vary(uint64_t seed, Scenario* scenario, std::vector<size_t>* kept) {
       scenario->target != Target::kLoglet) {
     const Kill all{{Process::Role::kAll}, Span{milliseconds(1), milliseconds(50)}, /*power=*/true};
     scenario->events.push_back({Sometimes{{power_failures}}, all});
-    kept->push_back(kDrawnEvent);
   }
+  if (aspects.contains(Aspect::kClocks)) DrawClockRates({seed, Aspect::kClocks}, scenario);
+  if (aspects.contains(Aspect::kUpgrade)) DrawUpgrade({seed, Aspect::kUpgrade}, scenario);
+  while (kept->size() < scenario->events.size()) kept->push_back(kDrawnEvent + kept->size());
 }
 
 }  // namespace

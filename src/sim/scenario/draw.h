@@ -9,8 +9,8 @@
 
 namespace vlog::scenario {
 
-// In `kept`: an event that `vary` has added.
-inline constexpr size_t kDrawnEvent = SIZE_MAX;
+// In `kept`, this number and the higher ones stand for events that `vary` has added.
+inline constexpr size_t kDrawnEvent = SIZE_MAX / 2;
 
 // Resolves `log any` among `kinds`. With `draw`, it keeps that share of the workloads and repeating
 // events, and the archive and the certificates as often. It never keeps both lifecycle events and

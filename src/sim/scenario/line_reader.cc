@@ -71,7 +71,8 @@ std::string Quoted(std::string_view text) {
   return JsonString(std::string(text.substr(0, end)) + "...");
 }
 
-LineReader::LineReader(std::string_view line) {
+LineReader::LineReader(std::string_view line, std::vector<ProcessKind> kinds)
+    : kinds_(std::move(kinds)) {
   while (!line.empty()) {
     size_t length = BlankLength(line);
     if (length == 0) {

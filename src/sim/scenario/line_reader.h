@@ -11,13 +11,16 @@
 #include <vector>
 
 #include "base/status.h"
+#include "sim/scenario/service.h"
 
 namespace vlog::scenario {
 
 class LineReader {
  public:
   // `line` outlives the reader. Blanks count only where they separate two words or numbers.
-  explicit LineReader(std::string_view line);
+  // `kinds`: of the processes that its events can name.
+  explicit LineReader(std::string_view line, std::vector<ProcessKind> kinds = {});
+  [[nodiscard]] const std::vector<ProcessKind>& kinds() const { return kinds_; }
 
   // ---- Fixed words and signs: "swap", ">=" ------------------------------------------------------
   // Takes `word` if it comes next.
@@ -64,6 +67,7 @@ class LineReader {
   bool IsApart(size_t word) const;
   void Take();
 
+  const std::vector<ProcessKind> kinds_;
   std::vector<std::string_view> words_;
   size_t next_ = 0;
   std::vector<std::string> allowed_;  // at `next_`, as far as it was asked for

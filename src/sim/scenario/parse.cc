@@ -54,7 +54,7 @@ StatusOr<Scenario> ReadScenario(const std::vector<Line>& lines, std::vector<Choi
   // Every scenario keeps its values, also those that it does not use.
   for (const Choice& choice : choices)
     room -= std::min(room, choice.name.size() + choice.value.size());
-  ScenarioReader reader(choices);
+  ScenarioReader reader(choices, known.service);
   for (const Line& line : lines) {
     *wrong = line.number;
     StatusOr<std::string> filled = Choices::Fill(line.text, choices, room);
@@ -84,8 +84,8 @@ std::string Choose(const std::vector<Scenario>& scenarios) {
 
 }  // namespace
 
-StatusOr<TimedEvent> ParseTimedEvent(std::string_view text) {
-  LineReader in(text);
+StatusOr<TimedEvent> ParseTimedEvent(std::string_view text, const Service& service) {
+  LineReader in(text, service.kinds);
   TimedEvent event = ReadTimedEvent(in);
   Status read = in.Finish();
   VLOG_RETURN_IF_ERROR(read);
@@ -143,7 +143,7 @@ std::string Print(const Scenario& scenario, Settings shown) {
   setting("nodes", std::to_string(scenario.nodes), scenario.nodes == usual.nodes);
   setting("log", scenario.log.kind + Text(scenario.log.place), false);
   setting("write", Text(scenario.write),
-          scenario.runs.empty() ? scenario.write == usual.write : scenario.write == Writers{0});
+          scenario.write == (scenario.HasWorkloads() ? Writers{0} : usual.write));
   setting("read", absl::StrCat(scenario.readers, scenario.readers == 1 ? " reader" : " readers"),
           scenario.readers == usual.readers);
   std::string far = scenario.zone_delay ? ", " + Text(*scenario.zone_delay) + " between zones" : "";

@@ -23,7 +23,7 @@ inline constexpr size_t kMostFileMib = 1;
 
 // One event, as on a command line: `10s swap to raft, led by 2`. Whether such nodes and kinds exist
 // is for the caller to find out.
-StatusOr<TimedEvent> ParseTimedEvent(std::string_view text);
+StatusOr<TimedEvent> ParseTimedEvent(std::string_view text, const Service& service = {});
 // `pause < 50ms`, as behind `expect`.
 StatusOr<Expectation> ParseExpectation(std::string_view text);
 

@@ -28,6 +28,9 @@ std::string Text(const Process& who) {
     case Process::Role::kZone:
       return "zone " + who.zone;
     case Process::Role::kClient:
+      if (who.number == Process::kEvery) return who.kind + " all";
+      if (!who.kind.empty())
+        return who.kind + (who.number == 0 ? " any" : absl::StrCat(who.number));
       return who.number == 0 ? "client any" : absl::StrCat("client ", who.number);
     case Process::Role::kNode:
       break;
@@ -86,12 +89,15 @@ struct EventPrinter {
                         Text(e.state), e.by ? " by " + scenario::Text(*e.by) : "", Lasts(e.lasts));
   }
   std::string operator()(const Clock& e) const {
-    bool back = e.by < Duration(0);
-    return absl::StrCat("clock ", e.who ? Text(*e.who) : std::to_string(e.node.value()),
-                        back ? " -" : " +", scenario::Text(back ? -e.by : e.by));
+    const bool back = e.by < Duration(0) || e.percent.value_or(0) < 0;
+    return absl::StrCat(
+        "clock ", e.who ? Text(*e.who) : std::to_string(e.node.value()), back ? " -" : " +",
+        e.percent ? absl::StrCat(std::abs(*e.percent), " %") : scenario::Text(back ? -e.by : e.by));
   }
   std::string operator()(const Restart& e) const {
-    return absl::StrCat("restart ", e.node.value(), e.older ? " as older" : "");
+    return absl::StrCat("restart ", e.who ? Text(*e.who) : std::to_string(e.node.value()),
+                        e.older ? " as older" : "",
+                        e.version ? absl::StrCat(" as version ", *e.version) : "");
   }
   std::string operator()(const Slow& e) const {
     return absl::StrCat("slow ", Text(e.who), e.to.empty() ? "" : " | " + scenario::Text(e.to),

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "absl/strings/numbers.h"
 #include "sim/scenario/events.h"
 #include "sim/scenario/settings.h"
 #include "sim/scenario/values.h"
@@ -32,9 +33,30 @@ Event ReadSwap(LineReader& in) {
   return swap;
 }
 
-// `leader`, `follower`, `zone NAME` or `client N`.
+// `server2`, `server 2`, `server any` or `server all`.
+std::optional<Process> AcceptServiceProcess(LineReader& in) {
+  for (const ProcessKind& kind : in.kinds()) {
+    Process who{Process::Role::kClient, 0, "", kind.name};
+    const std::string word(in.Peek());
+    if (word.starts_with(kind.name) &&
+        absl::SimpleAtoi(word.substr(kind.name.size()), &who.number) &&
+        who.number >= kClients.least && who.number <= kClients.most && in.Accept(word))
+      return who;
+    if (!in.Accept(kind.name)) continue;
+    if (in.Accept("all")) {
+      who.number = Process::kEvery;
+    } else if (!in.Accept("any")) {
+      who.number = static_cast<uint32_t>(ReadWhole(in, {1, kClients.most, "a number from 1"}));
+    }
+    return who;
+  }
+  return std::nullopt;
+}
+
+// One of those, `leader`, `follower`, `zone NAME` or `client N`.
 std::optional<Process> AcceptRole(LineReader& in) {
   using Role = Process::Role;
+  if (std::optional<Process> who = AcceptServiceProcess(in)) return who;
   if (in.Accept("leader")) return Process{Role::kLeader, 0};
   if (in.Accept("follower")) return Process{Role::kFollower, 0};
   if (in.Accept("zone")) return Process{Role::kZone, 0, in.ExpectName("the name of a zone")};
@@ -124,13 +146,29 @@ Event ReadClock(LineReader& in) {
   }
   bool back = in.Accept("-");
   if (!back) in.Expect("+");
+  const size_t amount = in.place();
+  const bool is_rate = !in.AcceptNumber("a number").empty() && in.Peek() == "%";
+  in.GoBack(amount);
+  if (is_rate) {
+    clock.percent = (back ? -1 : 1) * static_cast<int>(ReadWhole(in, {0, 10, "0 to 10 %"}));
+    in.Expect("%");
+    return clock;
+  }
   Duration by = ReadTime(in, Duration(1));
   clock.by = back ? -by : by;
   return clock;
 }
 
 Event ReadRestart(LineReader& in) {
-  Restart restart{ReadNode(in)};
+  Restart restart;
+  restart.who = AcceptServiceProcess(in);
+  if (restart.who) {
+    if (!in.Accept("as")) return restart;
+    in.Expect("version");
+    restart.version = static_cast<uint32_t>(ReadWhole(in, {0, UINT32_MAX, "a version"}));
+    return restart;
+  }
+  restart.node = ReadNode(in);
   restart.older = in.Accept("as");
   if (restart.older) in.Expect("older");
   return restart;

@@ -21,7 +21,27 @@ bool Scenario::HarmsDisks() const {
   });
 }
 
+std::optional<ServiceProcess> Scenario::ServiceProcessOf(uint32_t client) const {
+  const std::vector<ServiceProcess> all = ServiceProcesses();
+  const size_t others = CountClients() - all.size();
+  return client > others ? std::optional(all.at(client - others - 1)) : std::nullopt;
+}
+
+std::vector<uint32_t> Scenario::ClientsOf(const Process& who) const {
+  const std::vector<ServiceProcess> all = ServiceProcesses();
+  const bool single = who.number != 0 && who.number != Process::kEvery;
+  std::vector<uint32_t> clients;
+  auto client = static_cast<uint32_t>(CountClients() - all.size());
+  for (const ServiceProcess& each : all) {
+    ++client;
+    if (each.kind == who.kind && (!single || each.number == who.number)) clients.push_back(client);
+  }
+  return clients;
+}
+
 std::string Scenario::ZoneOfClient(uint32_t number) const {
+  if (const auto process = ServiceProcessOf(number); process && process->node != 0)
+    return ZoneOf(NodeId(process->node));
   const bool reads = number > write.writers && number <= write.writers + readers;
   if (reads && !reader_zones.empty())
     return reader_zones[(number - write.writers - 1) % reader_zones.size()];

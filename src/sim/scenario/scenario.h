@@ -15,6 +15,8 @@
 
 #include "base/time.h"
 #include "sim/scenario/event.h"
+#include "sim/scenario/expectation.h"
+#include "sim/scenario/service.h"
 #include "sim/scenario/variation.h"
 
 namespace vlog::scenario {
@@ -49,21 +51,6 @@ inline bool HasRates(const Run& run) { return run.name == "mixed" || run.name ==
 
 enum class Certificates { kNone, kOptional, kRequired };
 
-// `target machine`: what the writers call.
-enum class Target { kLog, kMachine, kLoglet };
-inline constexpr std::array<const char*, 3> kTargets = {"log", "machine", "loglet"};
-
-// What a run measures.
-enum class Operation { kAppend, kCommand, kRead, kDelivery, kSwap, kTrim };
-inline constexpr std::array<const char*, 6> kOperations = {"append",   "command", "read",
-                                                           "delivery", "swap",    "trim"};
-inline std::string NameOf(Operation operation) {
-  return kOperations.at(static_cast<size_t>(operation));
-}
-inline Operation WritesOf(Target target) {
-  return target == Target::kMachine ? Operation::kCommand : Operation::kAppend;
-}
-
 // `zones a 1 2, b 3 4`
 struct Zone {
   std::string name;
@@ -77,90 +64,6 @@ struct Disks {
   Span latency{std::chrono::microseconds(50), std::chrono::microseconds(300)};  // of an operation
   friend bool operator==(const Disks&, const Disks&) = default;
 };
-
-// ---- What is expected, besides what holds for every run -----------------------------------------
-
-// The operations that an expectation is about: `read ... in PHASE`, or `... on raft`.
-struct Scope {
-  std::string phase = {};                   // "": any
-  std::string kind = {};                    // "": any
-  std::optional<Operation> operation = {};  // none: the writes
-  friend bool operator==(const Scope&, const Scope&) = default;
-};
-
-struct PauseBelow {  // `expect pause < 1s in PHASE`: between two acknowledgements of all writers
-  Duration limit{0};
-  Scope scope;
-  friend bool operator==(const PauseBelow&, const PauseBelow&) = default;
-};
-
-struct AppendsWithin {  // `expect appends within 1s of each event`: an acknowledgement, after each
-  Duration limit{0};
-  friend bool operator==(const AppendsWithin&, const AppendsWithin&) = default;
-};
-
-struct CountAtLeast {  // `expect swaps >= 10`, `expect kill >= 10`
-  std::string event;   // its first word: "swap", "kill"...
-  uint64_t least = 0;
-  friend bool operator==(const CountAtLeast&, const CountAtLeast&) = default;
-};
-
-struct IsOpen {  // `expect raft is open`: at the end, the last segment
-  std::string kind;
-  friend bool operator==(const IsOpen&, const IsOpen&) = default;
-};
-
-struct Violates {          // `expect violation I4`: the run is to break this invariant
-  uint32_t invariant = 0;  // from 1
-  friend bool operator==(const Violates&, const Violates&) = default;
-};
-
-struct RateAtLeast {  // `expect rate >= 1000/s in PHASE`: of acknowledged records
-  Decimal a_second;
-  Scope scope;
-  friend bool operator==(const RateAtLeast&, const RateAtLeast&) = default;
-};
-
-// The percentiles of the latency that runs report and expectations name.
-struct Percentile {
-  std::string_view name;
-  double share;
-};
-inline constexpr std::array<Percentile, 5> kPercentiles = {
-    {{"p50", 0.5}, {"p90", 0.9}, {"p99", 0.99}, {"p999", 0.999}, {"max", 1}}};
-
-struct LatencyBelow {     // `expect p99 < 5ms in PHASE`
-  size_t percentile = 0;  // of kPercentiles
-  Duration limit{0};
-  Scope scope;
-  friend bool operator==(const LatencyBelow&, const LatencyBelow&) = default;
-};
-
-struct NoFailures {  // `expect no failed appends`: nor one with an unknown outcome
-  friend bool operator==(const NoFailures&, const NoFailures&) = default;
-};
-
-struct SegmentsAtMost {  // `expect segments <= 1`: that the log has had by the end
-  uint64_t most = 0;
-  friend bool operator==(const SegmentsAtMost&, const SegmentsAtMost&) = default;
-};
-
-struct GoodputAtLeast {  // `expect goodput >= 5 MB/s in PHASE`
-  uint64_t bytes_per_second = 0;
-  Scope scope;
-  friend bool operator==(const GoodputAtLeast&, const GoodputAtLeast&) = default;
-};
-struct CostAtMost {  // `expect resent <= 10 %`, `expect requests <= 500`, `expect queued <= 32 MiB`
-  enum class What { kResent, kRequests, kQueued };
-  What what = What::kResent;
-  Decimal most;  // in the unit of its line
-  friend bool operator==(const CostAtMost&, const CostAtMost&) = default;
-};
-using Expectation =
-    std::variant<PauseBelow, AppendsWithin, CountAtLeast, IsOpen, Violates, RateAtLeast,
-                 LatencyBelow, NoFailures, SegmentsAtMost, GoodputAtLeast, CostAtMost>;
-
-// ---- All of it ----------------------------------------------------------------------------------
 
 // What one `$name` stands for: `each kind sequencer paxos raft` gives one scenario for each value.
 struct Choice {
@@ -215,6 +118,7 @@ struct Scenario {
   std::set<Aspect> vary = {};
   ProtocolLimits limits = {};  // `limits timeouts 50 %, window 2`
   Duration lasting_disk{0};    // `lasting 3min, slow by 1s`: the only quorum has such a disk
+  Service service = {};        // of the program, and in no line
 
   // Whether it is about performance. Its journal files and batches then have their real sizes, and
   // no checker sends requests of its own.
@@ -225,8 +129,17 @@ struct Scenario {
   uint32_t CountClients() const {
     uint32_t count = write.writers + readers;
     for (const Run& run : runs) count += run.clients;
-    return count;
+    return count + static_cast<uint32_t>(ServiceProcesses().size());
   }
+  // They are the last clients.
+  [[nodiscard]] std::vector<ServiceProcess> ServiceProcesses() const {
+    return service.Processes(nodes);
+  }
+  // None: that client is no process of the service.
+  [[nodiscard]] std::optional<ServiceProcess> ServiceProcessOf(uint32_t client) const;
+  // The clients that `who` names by their kind; all of that kind if it names no single one.
+  [[nodiscard]] std::vector<uint32_t> ClientsOf(const Process& who) const;
+  [[nodiscard]] bool HasWorkloads() const { return !runs.empty() || !service.empty(); }
   template <typename Kind>
   bool Has() const {
     return std::ranges::any_of(

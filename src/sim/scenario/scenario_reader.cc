@@ -108,7 +108,7 @@ void ScenarioReader::ReadEvent(LineReader& in, size_t line) {
 }
 
 Status ScenarioReader::Read(const Line& line) {
-  LineReader in(line.text);
+  LineReader in(line.text, scenario_.service.kinds);
   for (std::string_view setting : kSettings) {
     if (!in.Accept(setting)) continue;
     Once(std::string(setting), in, line.number);
@@ -160,6 +160,8 @@ Status ScenarioReader::Check(const Vocabulary& known, size_t* wrong) const {
   }
   for (const Run& run : scenario_.runs) {
     *wrong = once_.at("run " + run.name);
+    if (!scenario_.service.empty())
+      return absl::InvalidArgumentError("this program runs its service; remove the line 'run'");
     if (run != Run{run.name, run.clients} && !HasRates(run))
       return absl::InvalidArgumentError(
           "only the workloads 'mixed' and 'rivals' have a rate of swaps and a load");

@@ -19,7 +19,11 @@ namespace vlog::scenario {
 
 class ScenarioReader {
  public:
-  explicit ScenarioReader(std::vector<Choice> choices) { scenario_.choices = std::move(choices); }
+  ScenarioReader(std::vector<Choice> choices, Service service) {
+    scenario_.choices = std::move(choices);
+    scenario_.service = std::move(service);
+    if (!scenario_.service.empty()) scenario_.write.writers = 0;
+  }
 
   // Errors are about this line.
   Status Read(const Line& line);

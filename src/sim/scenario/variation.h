@@ -13,9 +13,19 @@ namespace vlog::scenario {
 enum class Mode : uint8_t { kInferred, kChecking, kMeasuring };
 
 // `vary disks limits`: what each seed draws; see Drawn().
-enum class Aspect : uint8_t { kDisks, kDelay, kLimits, kSwaps, kPower, kLoad, kQuorum };
-inline constexpr std::array<const char*, 7> kAspects = {"disks", "delay", "limits", "swaps",
-                                                        "power", "load",  "quorum"};
+enum class Aspect : uint8_t {
+  kDisks,
+  kDelay,
+  kLimits,
+  kSwaps,
+  kPower,
+  kLoad,
+  kQuorum,
+  kClocks,
+  kUpgrade
+};
+inline constexpr std::array<const char*, 9> kAspects = {
+    "disks", "delay", "limits", "swaps", "power", "load", "quorum", "clocks", "upgrade"};
 
 }  // namespace vlog::scenario
 

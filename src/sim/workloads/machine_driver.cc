@@ -92,10 +92,10 @@ std::unique_ptr<smr::Machine> MachineDriver::Make() const {
   return machine;
 }
 
-std::string MachineDriver::NewCommand(uint64_t random) const {
+std::string MachineDriver::NewCommand(const smr::Machine& machine, uint64_t random) const {
   std::string command;
   Guard("the command generator", [&] {
-    command = user_.command(random);
+    command = user_.command_for ? user_.command_for(machine, random) : user_.command(random);
     return absl::OkStatus();
   });
   return command;

@@ -27,8 +27,9 @@ class MachineDriver {
   using Fail = std::function<void(const std::string& rule, const std::string& why)>;
   MachineDriver(SimMachine user, Fail fail) : user_(std::move(user)), fail_(std::move(fail)) {}
 
+  [[nodiscard]] bool sessions() const { return user_.sessions; }
   std::unique_ptr<smr::Machine> Make() const;
-  std::string NewCommand(uint64_t random) const;
+  std::string NewCommand(const smr::Machine& machine, uint64_t random) const;
   // Applies a command or a tick, and commits it.
   std::string Feed(smr::Machine& machine, const smr::Entry& entry, bool command) const;
   // These change the state and do not commit it.

@@ -13,9 +13,10 @@ using std::chrono::seconds;
 
 constexpr int kWorkers = 3;
 
-smr::ReplicaOptions Options(bool checks_clock) {
+smr::ReplicaOptions Options(const ReplicaProgram& program) {
   smr::ReplicaOptions options;
-  if (!checks_clock) options.max_clock_skew = Duration(0);
+  options.sessions = program.sessions;
+  if (!program.checks_clock) options.max_clock_skew = Duration(0);
   options.image_every_bytes = 3000;  // and as many as the last image was long
   options.image_grace = milliseconds(300);
   return options;
@@ -24,8 +25,8 @@ smr::ReplicaOptions Options(bool checks_clock) {
 }  // namespace
 
 Task<Status> ReplicaProcess::Start() {
-  auto started = co_await smr::Replica::Start(client_.log(), program_.machine->machine(),
-                                              Options(program_.checks_clock));
+  auto started =
+      co_await smr::Replica::Start(client_.log(), program_.machine->machine(), Options(program_));
   VLOG_CO_RETURN_IF_ERROR(started);
   replica_ = *std::move(started);
   co_return absl::OkStatus();
@@ -40,8 +41,10 @@ Task<Status> ReplicaProcess::Propose(Duration patience) {
                                            program_.command(workload_.world().Random()));
   const Served served = workload_.context().begin(env().ProcessName());
   Lsn began = judge_.Began();
-  StatusOr<std::string> result =
-      co_await replica_->Propose(command, env().scheduler().Now() + patience);
+  const Instant deadline = env().scheduler().Now() + patience;
+  auto call = program_.sessions ? ProposeInSession(command, deadline)
+                                : replica_->Propose(command, deadline);
+  StatusOr<std::string> result = co_await std::move(call);
   if (result.ok()) {
     Decoder in(*result);
     Lsn at(in.Fixed<uint64_t>());
@@ -52,6 +55,28 @@ Task<Status> ReplicaProcess::Propose(Duration patience) {
   }
   if (!result.ok()) served(std::nullopt);
   co_return result.status();
+}
+
+Task<StatusOr<std::string>> ReplicaProcess::ProposeInSession(std::string command,
+                                                             Instant deadline) {
+  if (idle_sessions_.empty()) {
+    const StatusOr<smr::SessionId> opened = co_await replica_->OpenSession(deadline);
+    VLOG_CO_RETURN_IF_ERROR(opened);
+    idle_sessions_.emplace_back(*opened, 0);
+  }
+  const smr::SessionId session = idle_sessions_.back().first;
+  const uint64_t number = idle_sessions_.back().second + 1;
+  idle_sessions_.pop_back();
+  if (workload_.Happens("hasty retry", 0.3)) {
+    const Instant soon = env().scheduler().Now() + milliseconds(workload_.world().RandomBelow(5));
+    (void)co_await replica_->ProposeOnce(session, number, command, soon);
+  }
+  const StatusOr<smr::Proposed> done =
+      co_await replica_->ProposeOnce(session, number, command, deadline);
+  // The error speaks only of this attempt.
+  if (!done.ok()) co_return absl::UnknownError(Message(done.status()));
+  idle_sessions_.emplace_back(session, number);
+  co_return done->result;
 }
 
 Task<Status> ReplicaProcess::Read(Duration patience) {

@@ -18,6 +18,7 @@ struct ReplicaProgram {
   std::unique_ptr<JudgedMachine> machine;
   std::function<std::string(uint64_t random)> command;
   bool checks_clock = true;  // with most node clocks wrong, it could not start
+  bool sessions = false;
 };
 
 // Thread rule: the world's. All arguments outlive it.
@@ -43,6 +44,7 @@ class ReplicaProcess {
 
  private:
   Task<Status> Propose(Duration patience);
+  Task<StatusOr<std::string>> ProposeInSession(std::string command, Instant deadline);
   Task<Status> Read(Duration patience);
   Task<Status> Run();
 
@@ -51,6 +53,7 @@ class ReplicaProcess {
   MachineJudge& judge_;
   const ReplicaProgram program_;
   std::unique_ptr<smr::Replica> replica_;
+  std::vector<std::pair<smr::SessionId, uint64_t>> idle_sessions_;  // with their last numbers
   uint64_t commands_ = 0;
   bool rests_ = false;
 };

@@ -90,8 +90,7 @@ class ReplicaSim final : public Workload {
                            !context().scenario.Has<scenario::Clock>()};
     auto knows = oldest_ + static_cast<uint32_t>(world().RandomBelow(newest_ - oldest_ + 1));
     if (user_) {
-      program.machine = user_->NewReplica(judge_);
-      program.command = [&user = *user_](uint64_t random) { return user.NewCommand(random); };
+      user_->Equip(&program, judge_);
     } else if (context().seed % 2 == 0) {
       program.machine = std::make_unique<MachineInMemory>(judge_, knows);
     } else {

@@ -19,6 +19,11 @@ struct SimMachine {
   std::function<bool(const smr::Machine& machine)> invariant = {};
   // Optional. It reads the machine as the application does, which must not change the state.
   std::function<void(smr::Machine& machine, uint64_t random)> query = {};
+  // In place of `command`. It also sees the machine of the replica that will propose the command,
+  // which may lag, and can so use the results of earlier ones.
+  std::function<std::string(const smr::Machine& machine, uint64_t random)> command_for = {};
+  // The replicas have ReplicaOptions::sessions, and send and retry their commands in sessions.
+  bool sessions = false;
 };
 
 }  // namespace vlog::testing

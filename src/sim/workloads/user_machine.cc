@@ -17,6 +17,7 @@ class UserMachines::Copy final : public JudgedMachine, public smr::SmallMachine 
   }
 
   smr::Machine& machine() override { return *this; }
+  [[nodiscard]] const smr::Machine& own() const { return *own_; }
   JudgedState state() const override { return state_; }
   std::string name() const override { return own_->name(); }
   WallTime wakes() const override { return own_->wakes(); }
@@ -86,8 +87,13 @@ UserMachines::UserMachines(SimMachine user, const WorkloadContext& context)
   VLOG_CHECK(reference_ != nullptr, "SimMachine::make must return a machine");
 }
 
-std::unique_ptr<JudgedMachine> UserMachines::NewReplica(MachineJudge& judge) {
-  return std::make_unique<Copy>(*this, judge);
+void UserMachines::Equip(ReplicaProgram* program, MachineJudge& judge) {
+  auto copy = std::make_unique<Copy>(*this, judge);
+  program->command = [this, &own = copy->own()](uint64_t random) {
+    return driver_.NewCommand(own, random);
+  };
+  program->machine = std::move(copy);
+  program->sessions = driver_.sessions();
 }
 
 }  // namespace vlog::testing

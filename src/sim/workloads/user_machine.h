@@ -9,7 +9,7 @@
 #include <string>
 
 #include "sim/workloads/machine_driver.h"
-#include "sim/workloads/replica_machines.h"
+#include "sim/workloads/replica_process.h"
 #include "sim/workloads/workload.h"
 
 namespace vlog::testing {
@@ -19,8 +19,8 @@ class UserMachines {
  public:
   UserMachines(SimMachine user, const WorkloadContext& context);
 
-  std::unique_ptr<JudgedMachine> NewReplica(MachineJudge& judge);
-  std::string NewCommand(uint64_t random) const { return driver_.NewCommand(random); }
+  // Sets the machine, its commands and whether they use sessions.
+  void Equip(ReplicaProgram* program, MachineJudge& judge);
 
  private:
   class Copy;

@@ -49,6 +49,8 @@ class Workload {
   // may pass it is restarted, and any other fails the run.
   virtual Task<Status> Run(uint32_t number, LabClient* process) = 0;
   virtual void AfterStep() {}
+  // Of the program that the client runs from its next start on.
+  virtual void SetVersion(uint32_t /*number*/, uint32_t /*version*/) {}
   // The last check, once all faults are healed. It fails the run if it does not end.
   virtual Task<Status> Finish(LabClient* driver) = 0;
   // What Finish() waits for.
@@ -68,6 +70,8 @@ class Workload {
     constexpr int kDiskOperations = 30;
     return kDiskOperations * context_.scenario.lasting_disk;
   }
+  // Whether a fault of this name happens now.
+  bool Happens(const char* fault, double chance);
   const WorkloadContext& context() const { return context_; }
   env::SimWorld& world() const { return context_.nodes.world; }
 
@@ -80,8 +84,6 @@ class Workload {
   // After this step, if it is up.
   void RestartClient(uint32_t number) { restarts_.insert(number); }
   void RestartClients();
-  // Whether a fault of this name happens now.
-  bool Happens(const char* fault, double chance);
   Task<Status> Nap(LabClient* process, uint64_t most_millis);
   // A name that no other life of any process has.
   std::string NewLifeName(LabClient* process);

@@ -17,15 +17,25 @@ std::vector<env::Address> Seeds(const NodeWorld& world, const std::set<uint64_t>
 
 LabClient::LabClient(NodeWorld& nodes, const std::string& host, const std::set<uint64_t>& seeds,
                      NodeWorld::ClientKinds kinds, Target target)
-    : image_(nodes.world),
-      env_(std::make_shared<env::SimEnv>(nodes.world, image_, host, &nodes.fabric)) {
+    : user_code_(target.user_code),
+      fabric_(nodes.fabric),
+      image_(nodes.world),
+      env_(std::make_shared<env::SimEnv>(nodes.world, image_, host, &nodes.fabric, user_code_)) {
   client::ClusterOptions options;
   options.seeds = Seeds(nodes, seeds);
   options.register_kinds = std::move(kinds);
   opened_ = StartTask(*env_, Open(std::move(options), std::move(target)));
 }
 
+LabClient::~LabClient() {
+  Crash();
+  const bool never_ran = opened() && !opened()->ok();
+  if (user_code_ && !never_ran)
+    env::KeepForever([env = env_, cluster = std::move(cluster_), kept = kept_] {});
+}
+
 Task<Status> LabClient::Open(client::ClusterOptions options, Target target) {
+  if (target.delay > Duration(0)) (void)co_await env_->scheduler().Sleep(target.delay);
   auto cluster = co_await client::Cluster::ConnectOn(env_, std::move(options));
   VLOG_CO_RETURN_IF_ERROR(cluster);
   cluster_ = *std::move(cluster);

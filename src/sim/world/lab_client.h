@@ -23,13 +23,15 @@ class LabClient {
   struct Target {
     std::string log;
     std::optional<client::NewLog> create = {};  // if it does not exist
+    bool user_code = false;                     // see env::SimWorld::HostUserCode()
+    Duration delay{0};                          // before it connects
   };
   // Begins to find the cluster, through the nodes `seeds`, and to open the log.
   LabClient(NodeWorld& nodes, const std::string& host, const std::set<uint64_t>& seeds,
             NodeWorld::ClientKinds kinds, Target target);
   LabClient(const LabClient&) = delete;
   LabClient& operator=(const LabClient&) = delete;
-  ~LabClient() { Crash(); }
+  ~LabClient();
 
   // Nothing of it runs again.
   void Crash() {
@@ -38,6 +40,10 @@ class LabClient {
   // None: it is on its way.
   const std::optional<Status>& opened() const { return *opened_; }
   env::SimEnv& env() { return *env_; }
+  // For the Process of a user's code.
+  std::shared_ptr<env::Env> NewSecondEnv() {
+    return std::make_shared<env::SimEnv>(*env_, image_, fabric_);
+  }
   // Creates an object that ends with the process.
   template <typename T, typename... Arguments>
   std::weak_ptr<T> Keep(Arguments&&... arguments) {
@@ -61,6 +67,8 @@ class LabClient {
   Task<Status> OpenAgain();
   Task<Status> Open(client::ClusterOptions options, Target target);
 
+  const bool user_code_;
+  env::SimFabric& fabric_;
   env::SimDiskImage image_;
   std::shared_ptr<env::SimEnv> env_;
   std::unique_ptr<client::Cluster> cluster_;

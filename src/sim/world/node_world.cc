@@ -92,6 +92,7 @@ void NodeWorld::Start(uint64_t node) {
   machine.env = std::make_unique<env::SimEnv>(world, *machine.image, Host(node), &fabric);
   ++machine.starts;
   machine.env->SetWallClockError(machine.wall_error);
+  machine.env->SetClockRate(machine.clock_percent);
   if (prepare_) prepare_(machine.node, *machine.env);
   server::NodeOptions options;
   options.config = ConfigOf(node);
@@ -179,6 +180,12 @@ void NodeWorld::SetWallClockError(uint64_t node, Duration error) {
   Machine& machine = machines_.at(node);
   machine.wall_error = error;
   if (machine.env != nullptr) machine.env->SetWallClockError(error);
+}
+
+void NodeWorld::SetClockRate(uint64_t node, int percent) {
+  Machine& machine = machines_.at(node);
+  machine.clock_percent = percent;
+  if (machine.env != nullptr) machine.env->SetClockRate(percent);
 }
 
 bool NodeWorld::AwaitJoined() {

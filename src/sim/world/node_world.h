@@ -125,6 +125,8 @@ class NodeWorld {
   void AddCopy(uint64_t machine, uint64_t node, std::unique_ptr<env::SimDiskImage> disk);
   // How far the node's wall clock is off, now and in its next lives.
   void SetWallClockError(uint64_t node, Duration error);
+  // See env::SimEnv::SetClockRate(); also for its next lives.
+  void SetClockRate(uint64_t node, int percent);
   // The node, once it serves; else null.
   server::Node* node(uint64_t node);
   // Why it did not start; OK while it is on its way and when it serves.
@@ -161,6 +163,7 @@ class NodeWorld {
     Started started;
     Outcome<Status> failed;  // once somebody asked
     Duration wall_error{0};
+    int clock_percent = 0;
     DiskId disk;
     uint64_t starts = 0;
   };

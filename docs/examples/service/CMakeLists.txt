@@ -1,0 +1,7 @@
+cmake_minimum_required(VERSION 3.22)
+project(Inventory LANGUAGES CXX)
+find_package(VirtualLog REQUIRED)
+add_executable(inventory inventory.cc main.cc)
+target_link_libraries(inventory PRIVATE VirtualLog::member)
+add_executable(inventory-sim inventory.cc simulate.cc)
+target_link_libraries(inventory-sim PRIVATE VirtualLog::sim)
