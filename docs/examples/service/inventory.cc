@@ -32,7 +32,7 @@ struct Server {
     const vlog::smr::ReplicaOptions options{.sessions = true};
     inventory = std::make_unique<Inventory>(version);
     auto started = co_await vlog::smr::Replica::Start(**log, *inventory, options);
-    if (started.ok()) replica = *std::move(started);
+    if (started.ok()) replica = std::move(*started);
     co_return started.status();
   }
 

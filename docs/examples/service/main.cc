@@ -16,7 +16,7 @@ using Words = std::vector<std::string>;
 // `||` can discard a result, so the member is stored here.
 vlog::Task<vlog::Status> Start(vlog::MemberOptions options, std::unique_ptr<vlog::Member>* member) {
   auto started = co_await vlog::Member::AwaitStart(options);
-  if (started.ok()) *member = *std::move(started);
+  if (started.ok()) *member = std::move(*started);
   co_return started.status();
 }
 

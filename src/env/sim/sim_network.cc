@@ -203,7 +203,8 @@ Task<StatusOr<std::shared_ptr<Listener>>> SimNetwork::Listen(Address at) {
     co_return absl::AlreadyExistsError("cannot listen on " + at.ToString() +
                                        ": the address is in use");
   }
-  backlog->loopback = loopback;
+  // The simulator's own servers keep their default addresses, so this is only for a user's code.
+  backlog->loopback = loopback && scheduler_.executor().target_type() != typeid(SimWorld::Executor);
   Verdict judge = [this](const std::shared_ptr<const Certificate>& peer) {
     return Judge(peer, false);
   };

@@ -21,7 +21,7 @@ std::string ReplicaAgreement::Compare(const env::AppliedEntry& entry) {
                         DifferenceText(own, first.value), ", which ", first.process, " had at LSN ",
                         entry.lsn.value());
   };
-  const std::string found = entry.result ? differs("result", machine.results, *entry.result) : "";
+  std::string found = entry.result ? differs("result", machine.results, *entry.result) : "";
   const bool is_new = entry.lsn >= machine.next_state;
   if (!found.empty() || !entry.save || (!is_new && !machine.states.contains(entry.lsn)))
     return found;
