@@ -8,8 +8,8 @@ from typing import Any
 CONSENSUS = ["sequencer", "raft", "paxos"]
 KINDS = [*CONSENSUS, "ledger", "isr", "striped"]
 EMBEDDED = "latency virtualization startup replicas images swaps rocksdb many reading bandwidth".split()
-GROUPS = [*("cluster-" + name for name in "writers floor tls scrub members swaps reading conditional consumers memory idle "
-            "speed kinds variants degraded readers audience pairs moves kill pause".split()),
+GROUPS = [*("cluster-" + name for name in "writers floor tls scrub members service swaps reading conditional consumers "
+            "memory idle speed kinds variants degraded readers audience pairs moves kill pause".split()),
           *EMBEDDED, *"python flows kv gateway engines".split()]
 REPLACEMENTS = [(kind, gb, logs) for kind, gb in (("sequencer", 5), ("sequencer", 0.5), ("raft", 0.5), ("paxos", 0.5))
                 for logs in (1, 1000)]

@@ -55,7 +55,7 @@ Task<Status> StatusOf(Task<T> task) {
 template <typename T>
 Task<Status> Into(T* target, Task<StatusOr<T>> task) {
   StatusOr<T> result = co_await std::move(task);
-  if (result.ok()) *target = *std::move(result);
+  if (result.ok()) *target = std::move(*result);
   co_return result.status();
 }
 
