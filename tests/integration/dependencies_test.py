@@ -15,7 +15,7 @@ PRIVATE = {"isa-l/crc.h": ("isal", "base/crc32c.cc"), "toml++/toml.h": ("", "con
            "liburing.h": ("uring", "uring/uring.cc"), "grpcpp/grpcpp.h": ("grpc++ grpc gpr", "etcd/grpc_client.cc"),
            "zookeeper/zookeeper.h": ("zookeeper_mt", "zookeeper/session.cc"), "lua5.1/lua.hpp": ("lua5.1-c++", "script/script.cc"),
            "rocksdb/utilities/write_batch_with_index.h": ("rocksdb", "smr/rocks.cc")}
-ALL = "VirtualLog::member VirtualLog::sim VirtualLog::engines VirtualLog::smr_rocks"
+ALL = "VirtualLog::member VirtualLog::sim VirtualLog::sim_all VirtualLog::engines VirtualLog::smr_rocks"
 SUBPROJECT = f'add_subdirectory("{ROOT}" vlog)'
 
 
