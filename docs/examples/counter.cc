@@ -20,7 +20,7 @@ class Counter final : public vlog::smr::SmallMachine {
 };
 
 int Fail(const vlog::Status& why) {
-  std::fprintf(stderr, "%s\n", why.ToString().c_str());
+  std::fprintf(stderr, "%s\n", vlog::Message(why).c_str());
   return 1;
 }
 
