@@ -87,6 +87,7 @@ class SimWorld final : public boost::asio::execution_context {
   LifeId BeginLife();
   // Discards all work and timers of the life, and what it posts from now on.
   void EndLife(LifeId life);
+  [[nodiscard]] bool IsAlive(LifeId life) const { return alive_.contains(life); }
   // An executor for a user's code, which keeps its order and dispatches inline, as an io_context
   // does. The work of such a life is never destroyed, so its end runs no destructor of a coroutine.
   boost::asio::any_io_executor HostUserCode(LifeId life);

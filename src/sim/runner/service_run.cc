@@ -120,7 +120,6 @@ Task<Status> ServiceRun::RunGuarded(const SimKind* kind, SimProcess* process) {
 Task<Status> ServiceRun::Run(uint32_t number, LabClient* client) {
   Member& member = all_.at(number);
   member.process = client->Keep<SimProcess>(client->NewSecondEnv(), *this, number);
-  member.returned = false;
   SimProcess* const process = member.process.lock().get();
   names_[client->env().life()] = process->name();
   process->set_cluster(&client->cluster());
@@ -131,7 +130,7 @@ Task<Status> ServiceRun::Run(uint32_t number, LabClient* client) {
   const Status ended = co_await RunGuarded(member.kind, process);
   if (ended.ok() || (absl::IsCancelled(ended) && process->stop_requested())) {
     co_await process->Close();
-    member.returned = true;
+    member.returned = client->env().life();
   } else if (env::IsRetryable(ended) &&
              (!member.stopping || ++member.failed_stops < kMostFailedStops)) {
     AddNoteToTimeline(
@@ -172,7 +171,7 @@ Task<Status> ServiceRun::AwaitProgress(LabClient* driver) {
 }
 
 bool ServiceRun::Lingers(const Member& member) const {
-  return member.stopping && !member.returned &&
+  return member.stopping && !world().IsAlive(member.returned) &&
          (member.who.node == 0 || context().nodes.IsUp(member.who.node));
 }
 

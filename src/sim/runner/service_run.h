@@ -34,7 +34,7 @@ class ServiceRun final : public Workload {
     uint32_t version = 0;
     std::weak_ptr<SimProcess> process = {};  // of its last life, which may be over
     bool stopping = false;
-    bool returned = false;
+    env::LifeId returned = 0;  // the last life in which it has returned
     Duration pause{0};  // before its next life, after an error
     int failed_stops = 0;
   };
