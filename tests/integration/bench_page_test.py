@@ -27,6 +27,7 @@ def tables(figure):
     return {name: str(figure(name, "count")["value"]) for name in COMMANDS}
 """
 PAGE = "docs/reference/benchmarks.md"
+RESULTS = "bench/results.md"
 
 
 def block(name):
@@ -42,7 +43,7 @@ class Page(fixture.Cluster):
             self.put(name, (ROOT / name).read_text())
         for name, text in {"bench/a": DRIVER, "bench/b": DRIVER, "bench/page_tables.py": TABLES, "src/log.cc": "",
                            "tools/setup": "#!/bin/sh\n", "tools/build": "#!/bin/sh\n", ".gitignore": "/build",
-                           "build/benchmarks/overload.svg": "", "README.md": block("a"),
+                           "build/benchmarks/overload.svg": "", "README.md": block("a"), RESULTS: "",
                            PAGE: block("origin") + block("b")}.items():
             self.put(name, text)
         self.run_program("git", "init")
@@ -108,7 +109,7 @@ class Benchmarks(fixture.Cluster):
     def test_the_pages_have_each_table_and_the_tables_use_each_group(self):
         used = set()
         tables = page_tables.tables(lambda name, _: used.add(name) or {"unit": "s", "value": 1, "reference": 1, "ratio": 1})
-        pages = [pathlib.Path(shutil.copy(ROOT / page, self.path(""))) for page in (PAGE, "README.md")]
+        pages = [pathlib.Path(shutil.copy(ROOT / page, self.path(""))) for page in (PAGE, RESULTS, "README.md")]
         page_results.replace_blocks(pages, {"origin": "", **tables})
         self.assertEqual(used, set(page_tables.COMMANDS))
         listed = re.search(r"(?s)embedded:(.*)kv:", self.run_program(str(ROOT / "bench/run"), "--help").stdout)[1]
