@@ -7,16 +7,19 @@
 
 namespace vlog::rpc {
 
-void Detector::SetSelf(NodeId self, Duration interval) {
+void Detector::SetSelf(NodeId self, Duration interval, DiskId disk) {
   self_ = self;
+  disk_ = disk;
   interval_ = interval;
 }
 
 void Detector::Meet(NodeId node, DiskId disk, Incarnation incarnation) {
   Estimate& peer = nodes_[node];
   if (node == self_ || peer.life == std::pair(disk, incarnation)) return;
-  peer = Estimate{
-      .round_trips = peer.round_trips, .farthest = peer.farthest, .life = {disk, incarnation}};
+  const Estimate old = std::exchange(peer, {});
+  peer.round_trips = old.round_trips;
+  peer.farthest = old.farthest;
+  peer.life = {disk, incarnation};
   Summarize();
 }
 
@@ -95,8 +98,7 @@ void Detector::Summarize() {
     longest_ = std::max(longest_, peer.distance);
     farthest_ = std::max({farthest_, peer.distance, peer.farthest});
     const NodeLoad& load = peer.load;
-    calm_ = calm_ && load.disk + load.links + load.hung == Duration(0) && load.unusable.empty() &&
-            !load.slow;
+    calm_ = calm_ && !peer.loaded() && load.unusable.empty();
     constexpr Duration kVerySlow = std::chrono::seconds(1);
     disk_trouble_ = disk_trouble_ || load.full || load.disk >= kVerySlow;
   }

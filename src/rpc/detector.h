@@ -18,6 +18,8 @@
 
 namespace vlog::rpc {
 
+struct Standing;
+
 // What a node reports about itself in its pings.
 struct NodeLoad {
   // These three are 0 up to RoundTrip::kUsualLoad.
@@ -51,7 +53,8 @@ class Detector {
   // What "much slower" means.
   static constexpr int kTimesSlower = 5;
 
-  struct Estimate {
+  class Estimate {
+   public:
     Instant heard;                      // Instant(): never
     bool failed = false;                // a connection to it, since then
     Duration interval{0};               // between its pings; 0: it has not said
@@ -62,19 +65,27 @@ class Detector {
     Lateness delay;                     // of echoed pings, beyond twice the distance
     Duration backlog{0};                // for which bulk data has waited on the link, and moved
     Instant backlog_until;
-    NodeLoad load;
     std::pair<DiskId, Incarnation> life;
     uint64_t version = 0;  // of `load` in that life; reports overtake each other
     Instant late_until;    // its delay or lag was unusual a moment ago
     // This node has replaced it, and may learn until then that it was late.
     Instant replaced_until;
-    Instant starting_since;  // if its load says that it is starting
 
     Duration BacklogAt(Instant now) const { return now < backlog_until ? backlog : Duration(0); }
+    Duration lag() const { return load.lag; }
+    // Timeouts follow its report at present.
+    bool loaded() const { return load.disk + load.links + load.hung > Duration(0) || load.slow; }
+    // The nodes that take no new connection from it.
+    Nodes complaints() const { return load.unusable; }
+
+   private:
+    friend class Detector;
+    NodeLoad load;
+    Instant starting_since;  // if its load says that it is starting
   };
 
   // `self` is 0 in a client. Peers that name no interval are taken to have this one.
-  void SetSelf(NodeId self, Duration interval);
+  void SetSelf(NodeId self, Duration interval, DiskId disk = DiskId());
   void SetBounds(SuspicionBounds bounds) { bounds_ = bounds; }
 
   // --- Evidence. The caller bounds the number of nodes. ---
@@ -94,7 +105,7 @@ class Detector {
   void Reported(NodeId node, Incarnation incarnation, uint64_t version, NodeLoad load, Instant now);
   void Forget(NodeId node);
   const Estimate& Of(NodeId node) const;
-  const std::map<NodeId, Estimate>& estimates() const { return nodes_; }
+  const NodeLoad& own_report() const { return Of(self_).load; }
 
   // --- Silence and timeouts ---
   // The formula of docs/internals/chain.md.
@@ -116,10 +127,10 @@ class Detector {
   // Some node has reported a full or hung disk.
   bool disk_trouble() const { return disk_trouble_; }
 
-  // --- Impaired nodes, in detector_impaired.cc. `members` includes this node. ---
-  // Why the node is of no use although it is up, or "". With `or_slow`, also why it should not
-  // lead. A majority is never impaired.
-  std::string ImpairmentOf(NodeId node, Nodes members, bool or_slow, Instant now) const;
+  // --- The standing of nodes, in detector_impaired.cc. `members` includes this node. ---
+  // For work among the replicas of `group`, which may be empty. A disk of 0 matches any.
+  Standing StandingOf(const Replica& replica, std::span<const Replica> group, Nodes members,
+                      Instant now) const;
   // Completes and adopts this node's report. It is called many times a second, with the lateness
   // of that timer and the age of the unfinished write.
   void Review(NodeLoad own, Duration timer, Duration write, Nodes members, Instant now);
@@ -135,9 +146,11 @@ class Detector {
   Duration UsualSilence(const Estimate& peer) const;
   bool ReportHolds(NodeId node, Instant now) const;
   std::string ComplaintAbout(NodeId node, Nodes members, bool or_slow, Instant now) const;
+  std::string ImpairmentOf(NodeId node, Nodes members, bool or_slow, Instant now) const;
   void Summarize();
 
   NodeId self_;
+  DiskId disk_;
   Duration interval_{0};
   SuspicionBounds bounds_;
   std::map<NodeId, Estimate> nodes_;  // this node's delay is that of its timers

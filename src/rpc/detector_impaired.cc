@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "rpc/detector.h"
+#include "rpc/standing.h"
 
 namespace vlog::rpc {
 namespace {
@@ -121,6 +122,36 @@ std::string Detector::ImpairmentOf(NodeId node, Nodes members, bool or_slow, Ins
   auto sound = [&](NodeId each) { return ComplaintAbout(each, members, or_slow, now).empty(); };
   if (2 * std::ranges::count_if(members, sound) > std::ssize(members)) return why;
   return or_slow ? ImpairmentOf(node, members, false, now) : "";
+}
+
+Standing Detector::StandingOf(const Replica& replica, std::span<const Replica> group, Nodes members,
+                              Instant now) const {
+  constexpr Duration kLongStart = std::chrono::seconds(5);
+  const NodeId node = replica.node;
+  const Estimate& peer = Of(node);
+  const NodeLoad& load = peer.load;
+  const DiskId disk = node == self_ ? disk_ : peer.life.first;
+  Standing standing;
+  standing.other_disk = disk != DiskId() && replica.disk != DiskId() && disk != replica.disk;
+  standing.heard_by_others = !Hears(node, now) && std::ranges::any_of(members, [&](NodeId witness) {
+    return witness != self_ && Hears(witness, now) &&
+           std::ranges::count(Of(witness).load.unheard, node) == 0;
+  });
+  standing.starting = load.starting;
+  standing.stuck_in_start = load.starting && now - peer.starting_since > kLongStart;
+  standing.full = load.full;
+  standing.hung = load.hung > Duration(0);
+  const auto unheard = std::ranges::count_if(group, [&](const Replica& other) {
+    return std::ranges::count(load.unheard, other.node) > 0;
+  });
+  standing.cut_off = !group.empty() && 2 * unheard >= std::ssize(group);
+  if (!calm_) {
+    standing.unusable = !ImpairmentOf(node, members, /*or_slow=*/false, now).empty();
+    standing.impairment = ImpairmentOf(node, members, /*or_slow=*/true, now);
+  }
+  standing.write_latency = load.disk;
+  standing.overloaded = load.relieves;
+  return standing;
 }
 
 }  // namespace vlog::rpc

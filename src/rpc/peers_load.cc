@@ -3,38 +3,28 @@
 
 #include "rpc/peers.h"
 
+#include "rpc/standing.h"
+
 namespace vlog::rpc {
 namespace {
 
 constexpr uint64_t Mixed(uint64_t key, uint64_t value) { return key * 1'000'003 + value; }
 
-// Whether the node reports that it hears no majority of the replicas, of which a living one has a
-// slower disk. A client may hear all of them, and would take this node for part of the fastest
-// quorum. The slowest living replica always counts, because a small quorum may need it.
-bool IsFastButCutOff(const Detector& detector, NodeId node, std::span<const Replica> replicas,
-                     Instant now) {
-  const NodeLoad& load = detector.Of(node).load;
-  if (load.unheard.empty()) return false;
-  size_t unheard = 0;
-  bool faster = false;
-  for (const Replica& other : replicas) {
-    unheard += std::ranges::count(load.unheard, other.node) > 0 ? 1 : 0;
-    faster = faster ||
-             (detector.Hears(other.node, now) && detector.Of(other.node).load.disk > load.disk);
-  }
-  return faster && 2 * unheard >= replicas.size();
-}
-
-// The voters of the metastore do not need each other, because a proposer calls each of them.
-Peers::Carriers FindCarriers(const Detector& detector, const Identity& self,
-                             std::span<const Replica> replicas, bool need_each_other, Instant now) {
+// A client may hear all replicas, and would take one that is cut off for part of the fastest
+// quorum. The slowest living replica always counts, because a small quorum may need it. The voters
+// of the metastore do not need each other, because a proposer calls each of them.
+Peers::Carriers FindCarriers(const Peers& peers, std::span<const Replica> replicas,
+                             bool need_each_other) {
   Peers::Carriers nodes;
   for (const Replica& replica : replicas) {
-    const Detector::Estimate& peer = detector.Of(replica.node);
-    const DiskId disk = replica.node == self.node ? self.disk : peer.life.first;
-    const bool other_disk = disk != DiskId() && replica.disk != DiskId() && disk != replica.disk;
-    const bool cut_off = need_each_other && IsFastButCutOff(detector, replica.node, replicas, now);
-    if (!other_disk && !peer.load.full && !peer.load.starting && !cut_off)
+    const Standing standing = peers.StandingOf(replica, replicas);
+    const auto slower = [&](const Replica& other) {
+      return peers.Hears(other.node) &&
+             peers.StandingOf(other.node).write_latency > standing.write_latency;
+    };
+    const bool cut_off =
+        need_each_other && standing.cut_off && std::ranges::any_of(replicas, slower);
+    if (!standing.other_disk && !standing.full && !standing.starting && !cut_off)
       nodes.push_back(replica.node);
   }
   // If no disk has room, seals and trims still wait for them.
@@ -80,8 +70,7 @@ RoundTrip Peers::round_trip() const {
       const VoterNote note = voter_notes_.contains(node) ? voter_notes_.at(node) : VoterNote();
       if (!note.abstains) voters.push_back({node, note.disk});
     }
-    const Carriers carriers =
-        FindCarriers(health_.detector(), identity_, voters, /*need_each_other=*/false, now);
+    const Carriers carriers = FindCarriers(*this, voters, /*need_each_other=*/false);
     const RoundTrip needed = RoundTripAmong(carriers, voters_.size() / 2 + 1, NodeId());
     trip = trip.WithLoad(needed.load() + RoundTrip::kUsualLoad)
                .WithWriteLatency(std::max(trip.write_latency(), needed.write_latency()))
@@ -99,8 +88,7 @@ void Peers::NoteVoter(const Replica& voter, std::optional<bool> abstains) {
 }
 
 Peers::Carriers Peers::CarriersOf(std::span<const Replica> replicas) const {
-  return FindCarriers(health_.detector(), identity_, replicas, /*need_each_other=*/true,
-                      env_.scheduler().Now());
+  return FindCarriers(*this, replicas, /*need_each_other=*/true);
 }
 
 // Every message of every log asks, and most logs share their nodes. A new distance counts at once.
@@ -121,13 +109,10 @@ RoundTrip Peers::round_trip(std::span<const Replica> replicas, size_t disks) con
 }
 
 RoundTrip Peers::EstimateFor(std::span<const Replica> replicas, size_t disks) const {
-  const Detector& detector = health_.detector();
   Carriers nodes = CarriersOf(replicas);
-  if (detector.calm()) return RoundTripAmong(nodes, disks, NodeId());
+  if (health_.detector().calm()) return RoundTripAmong(nodes, disks, NodeId());
   // A hung disk is replaced, not waited for, unless no successor could do without it either.
-  const auto hangs = [&](NodeId node) {
-    return detector.Of(node).load.hung > Duration(0) && IsUnusable(node);
-  };
+  const auto hangs = [&](NodeId node) { return StandingOf(node).hung && IsUnusable(node); };
   const auto sound = static_cast<size_t>(
       std::ranges::count_if(nodes, [&](NodeId node) { return Hears(node) && !hangs(node); }));
   if (sound >= disks || 2 * disks > replicas.size() + 1)
@@ -143,15 +128,16 @@ RoundTrip Peers::RoundTripAmong(std::span<const NodeId> voters, size_t quorum,
                 [&](Instant now) { return health_.detector().Among(voters, quorum, leader, now); });
 }
 
-std::string Peers::ImpairmentOf(NodeId node) const {
-  if (health_.detector().calm()) return "";
-  return health_.detector().ImpairmentOf(node, Nodes(), /*or_slow=*/true, env_.scheduler().Now());
+Standing Peers::StandingOf(const Replica& replica, std::span<const Replica> group) const {
+  return health_.detector().StandingOf(replica, group, members_, env_.scheduler().Now());
 }
 
-bool Peers::IsUnusable(NodeId node) const {
-  return !health_.detector()
-              .ImpairmentOf(node, Nodes(), /*or_slow=*/false, env_.scheduler().Now())
-              .empty();
+Standing Peers::StandingOf(NodeId node) const { return StandingOf({node, DiskId()}, {}); }
+
+std::string Peers::ImpairmentOf(NodeId node) const {
+  return health_.detector().calm() ? "" : StandingOf(node).impairment;
 }
+
+bool Peers::IsUnusable(NodeId node) const { return StandingOf(node).unusable; }
 
 }  // namespace vlog::rpc

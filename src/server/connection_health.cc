@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "async/timer.h"
+#include "rpc/standing.h"
 #include "server/health_wire.h"
 
 namespace vlog::server {
@@ -169,11 +170,10 @@ StatusOr<rpc::Message> ConnectionHealth::Testify(const rpc::Request& request) {
 
 // A node without a majority of the voters can record no move, and no move reads from it.
 bool ConnectionHealth::IsUnusable(NodeId node) {
-  const rpc::Detector& detector = peers_.health().detector();
-  const bool isolated = !peers_.HasMajority(
-      [&](NodeId voter) { return std::ranges::count(detector.Of(node).load.unheard, voter) == 0; });
-  return (isolated && node != peers_.identity().node) ||
-         (!detector.calm() && peers_.IsUnusable(node));
+  std::vector<Replica> voters;
+  for (const NodeId voter : peers_.voters()) voters.push_back({voter, DiskId()});
+  const rpc::Standing standing = peers_.StandingOf({node, DiskId()}, voters);
+  return (standing.cut_off && node != peers_.identity().node) || standing.unusable;
 }
 
 }  // namespace vlog::server

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_format.h"
 #include "admin/node_wire.h"
+#include "rpc/standing.h"
 
 namespace vlog::server {
 namespace {
@@ -34,8 +35,7 @@ std::string InSeconds(Duration time) {
 std::vector<NodeId> UnheardToReport(rpc::Peers& peers, const std::vector<NodeId>& members) {
   const rpc::Detector& detector = peers.health().detector();
   const auto answers = [&](NodeId node) {
-    return node == peers.identity().node ||
-           (peers.Hears(node) && detector.Of(node).load.hung == Duration(0));
+    return node == peers.identity().node || (peers.Hears(node) && !peers.StandingOf(node).hung);
   };
   const bool isolated = !peers.HasMajority(answers);
   std::vector<NodeId> unheard;
@@ -57,7 +57,7 @@ void LoadWatch::Look(Duration late, bool joined) {
                     stalled >= hung_after_ ? AboveUsual(stalled) : Duration(0)};
   for (NodeId witness : members) {
     if (detector.calm() || !peers_.Hears(witness)) continue;
-    for (NodeId node : detector.Of(witness).load.unusable) Complain(node);
+    for (NodeId node : detector.Of(witness).complaints()) Complain(node);
   }
   for (auto& [node, suspect] : suspects_) {
     Examine(node, suspect);
@@ -182,7 +182,7 @@ LoadStatus LoadWatch::status() const {
   } else if (status.link_delay > kSlowAbove) {
     status.problem = "its links to the other nodes are overloaded: data waits for " +
                      InSeconds(status.link_delay);
-  } else if (detector.Of(self).load.lag > kSlowAbove) {
+  } else if (detector.Of(self).lag() > kSlowAbove) {
     status.problem = "its CPU or its links to the other nodes are overloaded: messages are delayed";
   }
   return status;

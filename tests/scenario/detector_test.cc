@@ -147,7 +147,7 @@ TEST_CASE("Detector: slowness that follows the leadership costs one failover") {
     world.nodes.fabric.SetPacketLoss(NodeWorld::Host(leader), loses ? 0.05 : 0);
     world.Write(seconds(1), [&] {
       const rpc::Detector& detector = world.nodes.node(1)->peers().health().detector();
-      was_late = was_late || detector.Of(NodeId(1)).load.lag > RoundTrip::kUsualLoad;
+      was_late = was_late || detector.Of(NodeId(1)).lag() > RoundTrip::kUsualLoad;
       Freeze(world, leader, milliseconds(80));
     });
     world.nodes.fabric.SetPacketLoss(NodeWorld::Host(leader), 0);

@@ -7,6 +7,7 @@
 #include "loglets/electing/replica.h"
 #include "loglets/electing/replica_client.h"
 #include "loglets/on_nodes/census.h"
+#include "rpc/standing.h"
 
 namespace vlog::loglets::electing {
 namespace {
@@ -166,9 +167,9 @@ void HostedReplica::JudgeLeader() {
   if (leads &&
       (std::exchange(told_disks_, detector.disk_trouble() || !detector.calm()) || told_disks_)) {
     for (const Member& member : params_.members) {
-      const rpc::NodeLoad& load = detector.Of(member.replica.node).load;
-      core_->SetFull(member.replica.node, load.full);
-      core_->SetWriteLatency(member.replica.node, load.disk);
+      const rpc::Standing standing = context_->peers.StandingOf(member.replica.node);
+      core_->SetFull(member.replica.node, standing.full);
+      core_->SetWriteLatency(member.replica.node, standing.write_latency);
     }
   }
   if (leader == NodeId() && !core_->sealed()) WatchVoters();
@@ -373,8 +374,7 @@ void HostedReplica::Answer(const electing::Answer& answer) {
 }
 
 bool HostedReplica::CannotWin() const {
-  const rpc::Detector& detector = context_->peers.health().detector();
-  return !IsLed() && !core_->sealed() && detector.Of(context_->self().node).load.hung > Duration(0);
+  return !IsLed() && !core_->sealed() && context_->peers.StandingOf(context_->self().node).hung;
 }
 
 // Each attempt at an election wakes the other members, or makes them write a vote. So attempts that

@@ -6,6 +6,7 @@
 #include "loglets/sequencer/copy_poll.h"
 #include "loglets/sequencer/sequencer_loglet.h"
 #include "loglets/sequencer/server_filler.h"
+#include "rpc/standing.h"
 
 namespace vlog::loglets::sequencer {
 
@@ -60,11 +61,11 @@ static void AvoidLateNodes(rpc::Peers& peers, const Params& previous, RoundTrip 
                            CensusResult* census) {
   const rpc::Detector& detector = peers.health().detector();
   for (auto& [node, answer] : census->nodes) {
-    const rpc::Detector::Estimate& peer = detector.Of(node);
+    const Duration late =
+        detector.Of(node).delay.recurring() + peers.StandingOf(node).write_latency;
     const bool stays = previous.write_quorum == previous.replica_count() &&
                        std::ranges::count(previous.replicas, node, &Replica::node) > 0;
-    if (!stays && peer.delay.recurring() + peer.load.disk > needed.Nested(RoundTrip::kUsualLoad))
-      answer.impaired = true;
+    if (!stays && late > needed.Nested(RoundTrip::kUsualLoad)) answer.impaired = true;
   }
   for (const Replica& each : previous.replicas) {
     const auto [disk, incarnation] = detector.Of(each.node).life;
@@ -96,7 +97,7 @@ Task<StatusOr<ServerKind::Roll>> ServerKind::CallRoll(Wanted wanted) {
   if (wished != NodeId() && !on_nodes::Contains(asked, wished)) asked.push_back(wished);
   // An overloaded leader answers late, and moving the log again would not help.
   const NodeId leader = wanted.previous ? wanted.previous->sequencer.node : NodeId();
-  const bool overloaded = peers_.health().detector().Of(leader).load.relieves;
+  const bool overloaded = peers_.StandingOf(leader).overloaded;
   on_nodes::Enough enough = [&](const Census& nodes) {
     return IsEnough(wanted, nodes) &&
            (!overloaded || nodes.contains(leader) || !peers_.Hears(leader));
