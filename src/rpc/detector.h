@@ -8,7 +8,6 @@
 
 #include <map>
 #include <span>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -18,6 +17,7 @@
 
 namespace vlog::rpc {
 
+enum class Verdict : uint8_t;
 struct Standing;
 
 // What a node reports about itself in its pings.
@@ -128,9 +128,8 @@ class Detector {
   bool disk_trouble() const { return disk_trouble_; }
 
   // --- The standing of nodes, in detector_impaired.cc. `members` includes this node. ---
-  // For work among the replicas of `group`, which may be empty. A disk of 0 matches any.
-  Standing StandingOf(const Replica& replica, std::span<const Replica> group, Nodes members,
-                      Instant now) const;
+  // For work among the nodes of `group`, which may be empty. A disk of 0 matches any.
+  Standing StandingOf(const Replica& replica, Nodes group, Nodes members, Instant now) const;
   // Completes and adopts this node's report. It is called many times a second, with the lateness
   // of that timer and the age of the unfinished write.
   void Review(NodeLoad own, Duration timer, Duration write, Nodes members, Instant now);
@@ -145,8 +144,8 @@ class Detector {
   Duration OfQuorum(Part part, Nodes nodes, size_t quorum, Instant now) const;
   Duration UsualSilence(const Estimate& peer) const;
   bool ReportHolds(NodeId node, Instant now) const;
-  std::string ComplaintAbout(NodeId node, Nodes members, bool or_slow, Instant now) const;
-  std::string ImpairmentOf(NodeId node, Nodes members, bool or_slow, Instant now) const;
+  Verdict ComplaintAbout(NodeId node, Nodes members, Instant now) const;
+  Verdict ImpairmentOf(NodeId node, Nodes members, Instant now) const;
   void Summarize();
 
   NodeId self_;

@@ -1,7 +1,6 @@
 // Which nodes are up, but should not lead or be waited for.
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
 #include "rpc/detector.h"
 #include "rpc/standing.h"
 
@@ -99,11 +98,11 @@ void Detector::Review(NodeLoad own, Duration timer, Duration write, Nodes member
     Reported(self_, self.life.second, self.version + 1, std::move(own), now);
 }
 
-std::string Detector::ComplaintAbout(NodeId node, Nodes members, bool or_slow, Instant now) const {
+Verdict Detector::ComplaintAbout(NodeId node, Nodes members, Instant now) const {
   const NodeLoad& load = Of(node).load;
   if (load.hung > Duration(0) && Hears(node, now) &&
       OfQuorum(Part::kDisk, members, members.size() / 2 + 1, now) < load.hung / kTimesSlower)
-    return "its disk hangs";
+    return Verdict::kHung;
   size_t witnesses = 0;
   size_t failed = 0;
   for (NodeId witness : members) {
@@ -111,47 +110,49 @@ std::string Detector::ComplaintAbout(NodeId node, Nodes members, bool or_slow, I
     ++witnesses;
     failed += std::ranges::count(Of(witness).load.unusable, node) > 0 ? 1 : 0;
   }
-  if (failed >= kLeastWitnesses && 2 * failed > witnesses)
-    return absl::StrCat(failed, " other nodes could not use a new connection to it");
-  return or_slow && load.slow && ReportHolds(node, now) ? "it is much slower than other nodes" : "";
+  if (failed >= kLeastWitnesses && 2 * failed > witnesses) return Verdict::kUnconnectable;
+  return load.slow && ReportHolds(node, now) ? Verdict::kSlow : Verdict::kFit;
 }
 
-std::string Detector::ImpairmentOf(NodeId node, Nodes members, bool or_slow, Instant now) const {
-  std::string why = ComplaintAbout(node, members, or_slow, now);
-  if (why.empty()) return why;
-  auto sound = [&](NodeId each) { return ComplaintAbout(each, members, or_slow, now).empty(); };
-  if (2 * std::ranges::count_if(members, sound) > std::ssize(members)) return why;
-  return or_slow ? ImpairmentOf(node, members, false, now) : "";
+// A majority is never impaired, because nothing could take its place.
+Verdict Detector::ImpairmentOf(NodeId node, Nodes members, Instant now) const {
+  const Verdict own = calm_ ? Verdict::kFit : ComplaintAbout(node, members, now);
+  const auto better = [&](NodeId each) {
+    const Verdict other = ComplaintAbout(each, members, now);
+    return other == Verdict::kFit || (other == Verdict::kSlow && own != Verdict::kSlow);
+  };
+  if (own == Verdict::kFit || 2 * std::ranges::count_if(members, better) > std::ssize(members))
+    return own;
+  return Verdict::kFit;
 }
 
-Standing Detector::StandingOf(const Replica& replica, std::span<const Replica> group, Nodes members,
+Standing Detector::StandingOf(const Replica& replica, Nodes group, Nodes members,
                               Instant now) const {
-  constexpr Duration kLongStart = std::chrono::seconds(5);
   const NodeId node = replica.node;
-  const Estimate& peer = Of(node);
-  const NodeLoad& load = peer.load;
-  const DiskId disk = node == self_ ? disk_ : peer.life.first;
-  Standing standing;
-  standing.other_disk = disk != DiskId() && replica.disk != DiskId() && disk != replica.disk;
-  standing.heard_by_others = !Hears(node, now) && std::ranges::any_of(members, [&](NodeId witness) {
-    return witness != self_ && Hears(witness, now) &&
-           std::ranges::count(Of(witness).load.unheard, node) == 0;
-  });
-  standing.starting = load.starting;
-  standing.stuck_in_start = load.starting && now - peer.starting_since > kLongStart;
-  standing.full = load.full;
-  standing.hung = load.hung > Duration(0);
-  const auto unheard = std::ranges::count_if(group, [&](const Replica& other) {
-    return std::ranges::count(load.unheard, other.node) > 0;
-  });
-  standing.cut_off = !group.empty() && 2 * unheard >= std::ssize(group);
-  if (!calm_) {
-    standing.unusable = !ImpairmentOf(node, members, /*or_slow=*/false, now).empty();
-    standing.impairment = ImpairmentOf(node, members, /*or_slow=*/true, now);
-  }
-  standing.write_latency = load.disk;
-  standing.overloaded = load.relieves;
-  return standing;
+  const NodeLoad& load = Of(node).load;
+  const auto lacks = [this](NodeId witness, NodeId other) {
+    return std::ranges::count(Of(witness).load.unheard, other) > 0;
+  };
+  const auto vouches = [&](NodeId witness) {
+    return witness != self_ && Hears(witness, now) && !lacks(witness, node);
+  };
+  const auto verdict = [&] {
+    using enum Verdict;
+    const DiskId disk = node == self_ ? disk_ : Of(node).life.first;
+    if (disk != DiskId() && replica.disk != DiskId() && disk != replica.disk) return kOtherDisk;
+    const bool heard = Hears(node, now);
+    if (!heard && std::ranges::none_of(members, vouches)) return kSilent;
+    const Verdict impairment = ImpairmentOf(node, members, now);
+    if (impairment == kHung || impairment == kUnconnectable) return impairment;
+    if (!heard) return kUnheard;
+    if (load.starting) return kStarting;
+    const auto lacking = std::ranges::count_if(group, [&](NodeId n) { return lacks(node, n); });
+    if (!group.empty() && 2 * lacking >= std::ssize(group)) return kCutOff;
+    if (load.hung > Duration(0)) return kStalled;
+    return load.full ? kFull : impairment;
+  };
+  return {verdict(), load.disk, load.relieves,
+          now - Of(node).starting_since > std::chrono::seconds(5)};
 }
 
 }  // namespace vlog::rpc

@@ -10,27 +10,43 @@ namespace {
 
 constexpr uint64_t Mixed(uint64_t key, uint64_t value) { return key * 1'000'003 + value; }
 
-// A client may hear all replicas, and would take one that is cut off for part of the fastest
-// quorum. The slowest living replica always counts, because a small quorum may need it. The voters
-// of the metastore do not need each other, because a proposer calls each of them.
+bool SetsWaits(const Peers& peers, const Replica& replica, std::span<const NodeId> group) {
+  const Standing standing = peers.StandingOf(replica, group);
+  switch (standing.verdict) {
+    case Verdict::kOtherDisk:
+    case Verdict::kStarting:
+    case Verdict::kFull:
+      return false;
+    // A client may hear all replicas, and would take this one for part of the fastest quorum. The
+    // slowest living replica always counts, because a small quorum may need it.
+    case Verdict::kCutOff:
+      return std::ranges::none_of(group, [&](NodeId other) {
+        return peers.Hears(other) && peers.StandingOf(other).write_latency > standing.write_latency;
+      });
+    case Verdict::kSilent:
+    case Verdict::kHung:
+    case Verdict::kUnconnectable:
+    case Verdict::kUnheard:
+    case Verdict::kStalled:
+    case Verdict::kSlow:
+    case Verdict::kFit:
+      break;
+  }
+  return true;
+}
+
+// The voters of the metastore do not need each other, because a proposer calls each of them.
 Peers::Carriers FindCarriers(const Peers& peers, std::span<const Replica> replicas,
                              bool need_each_other) {
+  Peers::Carriers all;
   Peers::Carriers nodes;
+  for (const Replica& replica : replicas) all.push_back(replica.node);
   for (const Replica& replica : replicas) {
-    const Standing standing = peers.StandingOf(replica, replicas);
-    const auto slower = [&](const Replica& other) {
-      return peers.Hears(other.node) &&
-             peers.StandingOf(other.node).write_latency > standing.write_latency;
-    };
-    const bool cut_off =
-        need_each_other && standing.cut_off && std::ranges::any_of(replicas, slower);
-    if (!standing.other_disk && !standing.full && !standing.starting && !cut_off)
+    if (SetsWaits(peers, replica, {all.data(), need_each_other ? all.size() : 0}))
       nodes.push_back(replica.node);
   }
   // If no disk has room, seals and trims still wait for them.
-  if (!nodes.empty()) return nodes;
-  for (const Replica& replica : replicas) nodes.push_back(replica.node);
-  return nodes;
+  return nodes.empty() ? all : nodes;
 }
 
 }  // namespace
@@ -112,7 +128,7 @@ RoundTrip Peers::EstimateFor(std::span<const Replica> replicas, size_t disks) co
   Carriers nodes = CarriersOf(replicas);
   if (health_.detector().calm()) return RoundTripAmong(nodes, disks, NodeId());
   // A hung disk is replaced, not waited for, unless no successor could do without it either.
-  const auto hangs = [&](NodeId node) { return StandingOf(node).hung && IsUnusable(node); };
+  const auto hangs = [&](NodeId node) { return StandingOf(node).verdict == Verdict::kHung; };
   const auto sound = static_cast<size_t>(
       std::ranges::count_if(nodes, [&](NodeId node) { return Hears(node) && !hangs(node); }));
   if (sound >= disks || 2 * disks > replicas.size() + 1)
@@ -128,16 +144,37 @@ RoundTrip Peers::RoundTripAmong(std::span<const NodeId> voters, size_t quorum,
                 [&](Instant now) { return health_.detector().Among(voters, quorum, leader, now); });
 }
 
-Standing Peers::StandingOf(const Replica& replica, std::span<const Replica> group) const {
+Standing Peers::StandingOf(const Replica& replica, std::span<const NodeId> group) const {
   return health_.detector().StandingOf(replica, group, members_, env_.scheduler().Now());
 }
 
 Standing Peers::StandingOf(NodeId node) const { return StandingOf({node, DiskId()}, {}); }
 
 std::string Peers::ImpairmentOf(NodeId node) const {
-  return health_.detector().calm() ? "" : StandingOf(node).impairment;
+  if (health_.detector().calm()) return "";
+  switch (StandingOf(node).verdict) {
+    case Verdict::kHung:
+      return "its disk hangs";
+    case Verdict::kUnconnectable:
+      return "most other nodes could not use a new connection to it";
+    case Verdict::kSlow:
+      return "it is much slower than other nodes";
+    // Silence and a lack of commits have their own rules.
+    case Verdict::kOtherDisk:
+    case Verdict::kSilent:
+    case Verdict::kUnheard:
+    case Verdict::kStarting:
+    case Verdict::kCutOff:
+    case Verdict::kStalled:
+    case Verdict::kFull:
+    case Verdict::kFit:
+      break;
+  }
+  return "";
 }
 
-bool Peers::IsUnusable(NodeId node) const { return StandingOf(node).unusable; }
+bool Peers::IsUnusable(NodeId node) const {
+  return !ImpairmentOf(node).empty() && StandingOf(node).verdict != Verdict::kSlow;
+}
 
 }  // namespace vlog::rpc

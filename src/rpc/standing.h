@@ -1,25 +1,37 @@
-// What the detector concludes about one node.
+// What the detector concludes about one node; see Detector::StandingOf().
 #ifndef VLOG_RPC_STANDING_H_
 #define VLOG_RPC_STANDING_H_
 
-#include <string>
+#include <cstdint>
 
 #include "base/time.h"
 
 namespace vlog::rpc {
 
+// The first that applies. Switch on it without a default, so that a new one needs a decision.
+enum class Verdict : uint8_t {
+  kOtherDisk,      // It no longer has the disk of that replica.
+  kSilent,         // Neither this process nor any node that it hears can hear it.
+  kHung,           // Its disk finishes no write, while those of a majority do.
+  kUnconnectable,  // Most other nodes cannot use a new connection to it.
+  kUnheard,        // This process does not hear it, so its last report is void. Another node may.
+  kStarting,       // It has not joined its cluster yet, and refuses all work at once.
+  kCutOff,         // It hears no majority of the group.
+  kStalled,        // Its disk finishes no write, but a majority does not do much better.
+  kFull,           // Its disk rejects records.
+  kSlow,           // It has stayed much slower than a majority.
+  kFit,
+};
+
 struct Standing {
-  bool other_disk = false;
-  bool heard_by_others = false;  // only set if this process does not hear it
-  bool starting = false;
-  bool stuck_in_start = false;
-  bool full = false;
-  bool hung = false;
-  bool cut_off = false;  // it hears no majority of the group
-  bool unusable = false;
-  std::string impairment;
+  Verdict verdict = Verdict::kFit;
   Duration write_latency{0};  // 0 if it is usual
   bool overloaded = false;    // it has replaced a late leader, so the load may be what delays it
+  bool long_start = false;
+
+  [[nodiscard]] bool hangs() const {
+    return verdict == Verdict::kHung || verdict == Verdict::kStalled;
+  }
 };
 
 }  // namespace vlog::rpc

@@ -161,19 +161,34 @@ StatusOr<rpc::Message> ConnectionHealth::Testify(const rpc::Request& request) {
     if (!known) continue;
     if (Of(life) != Liveness::kAlive) {
       testimony.silent.push_back(life);
-    } else if (IsUnusable(life.node)) {
+    } else if (IsAway(life.node)) {
       testimony.unusable.push_back(life);
     }
   }
   return EncodeTestimonyReply(testimony);
 }
 
-// A node without a majority of the voters can record no move, and no move reads from it.
-bool ConnectionHealth::IsUnusable(NodeId node) {
-  std::vector<Replica> voters;
-  for (const NodeId voter : peers_.voters()) voters.push_back({voter, DiskId()});
-  const rpc::Standing standing = peers_.StandingOf({node, DiskId()}, voters);
-  return (standing.cut_off && node != peers_.identity().node) || standing.unusable;
+bool ConnectionHealth::IsAway(NodeId node) {
+  using enum rpc::Verdict;
+  switch (peers_.StandingOf({node, DiskId()}, peers_.voters()).verdict) {
+    case kHung:
+    case kUnconnectable:
+      return true;
+    // A node without a majority of the voters can record no move, and no move reads from it.
+    case kStarting:
+    case kCutOff:
+      return node != peers_.identity().node;
+    // Of() judges silence and disks.
+    case kOtherDisk:
+    case kSilent:
+    case kUnheard:
+    case kStalled:
+    case kFull:
+    case kSlow:
+    case kFit:
+      break;
+  }
+  return false;
 }
 
 }  // namespace vlog::server

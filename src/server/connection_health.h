@@ -35,7 +35,7 @@ class ConnectionHealth final : public virtuallog::NodeHealth {
   virtuallog::Liveness Of(const loglets::NodeLife& life) override;
   Task<Status> AwaitChange(Instant deadline) override;
   std::string ImpairmentOf(NodeId node) override { return peers_.ImpairmentOf(node); }
-  bool IsUnusable(NodeId node) override;
+  bool IsAway(NodeId node) override;
   Task<std::vector<virtuallog::Testimony>> Ask(std::vector<NodeId> witnesses,
                                                std::vector<loglets::NodeLife> lives,
                                                size_t enough) override;

@@ -35,7 +35,7 @@ std::string InSeconds(Duration time) {
 std::vector<NodeId> UnheardToReport(rpc::Peers& peers, const std::vector<NodeId>& members) {
   const rpc::Detector& detector = peers.health().detector();
   const auto answers = [&](NodeId node) {
-    return node == peers.identity().node || (peers.Hears(node) && !peers.StandingOf(node).hung);
+    return node == peers.identity().node || (peers.Hears(node) && !peers.StandingOf(node).hangs());
   };
   const bool isolated = !peers.HasMajority(answers);
   std::vector<NodeId> unheard;

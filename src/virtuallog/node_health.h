@@ -29,7 +29,7 @@ inline bool IsDoubtful(Liveness state) {
 struct Testimony {
   NodeId witness;
   std::vector<loglets::NodeLife> silent;
-  std::vector<loglets::NodeLife> unusable = {};  // alive, but see NodeHealth::IsUnusable()
+  std::vector<loglets::NodeLife> unusable = {};  // alive, but see NodeHealth::IsAway()
 };
 
 // Thread rule: the executor of its user's Env.
@@ -49,8 +49,8 @@ class NodeHealth {
 
   // Why a living node should not lead, as witnesses have confirmed; "" if it may.
   virtual std::string ImpairmentOf(NodeId /*node*/) { return ""; }
-  // It is impaired by more than slowness, so its replicas cannot be read.
-  virtual bool IsUnusable(NodeId /*node*/) { return false; }
+  // It is up, but a repair cannot use its replicas.
+  virtual bool IsAway(NodeId /*node*/) { return false; }
 };
 
 }  // namespace vlog::virtuallog

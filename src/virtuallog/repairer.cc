@@ -37,7 +37,7 @@ Repairer::Repairer(env::Env& env, loglets::LogletFactory& factory, NodeHealth& h
       liveness_([this](const loglets::NodeLife& life) { return health_.Of(life); }),
       usable_([this](const loglets::NodeLife& life) {
         return std::max(health_.Of(life),
-                        health_.IsUnusable(life.node) ? Liveness::kSuspected : Liveness::kAlive);
+                        health_.IsAway(life.node) ? Liveness::kSuspected : Liveness::kAlive);
       }),
       stop_(env.scheduler()) {}
 

@@ -168,7 +168,7 @@ void HostedReplica::JudgeLeader() {
       (std::exchange(told_disks_, detector.disk_trouble() || !detector.calm()) || told_disks_)) {
     for (const Member& member : params_.members) {
       const rpc::Standing standing = context_->peers.StandingOf(member.replica.node);
-      core_->SetFull(member.replica.node, standing.full);
+      core_->SetFull(member.replica.node, standing.verdict == rpc::Verdict::kFull);
       core_->SetWriteLatency(member.replica.node, standing.write_latency);
     }
   }
@@ -374,7 +374,7 @@ void HostedReplica::Answer(const electing::Answer& answer) {
 }
 
 bool HostedReplica::CannotWin() const {
-  return !IsLed() && !core_->sealed() && context_->peers.StandingOf(context_->self().node).hung;
+  return !IsLed() && !core_->sealed() && context_->peers.StandingOf(context_->self().node).hangs();
 }
 
 // Each attempt at an election wakes the other members, or makes them write a vote. So attempts that
