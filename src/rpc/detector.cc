@@ -92,15 +92,11 @@ const Detector::Estimate& Detector::Of(NodeId node) const {
 void Detector::Summarize() {
   longest_ = farthest_ = Duration(0);
   calm_ = true;
-  disk_trouble_ = false;
   for (auto& [node, peer] : nodes_) {
     if (!peer.round_trips.empty()) peer.distance = std::ranges::min(peer.round_trips);
     longest_ = std::max(longest_, peer.distance);
     farthest_ = std::max({farthest_, peer.distance, peer.farthest});
-    const NodeLoad& load = peer.load;
-    calm_ = calm_ && !peer.loaded() && load.unusable.empty();
-    constexpr Duration kVerySlow = std::chrono::seconds(1);
-    disk_trouble_ = disk_trouble_ || load.full || load.disk >= kVerySlow;
+    calm_ = calm_ && !peer.loaded() && !peer.load.full && peer.load.unusable.empty();
   }
   // A client knows only its fastest ping. Above this, most round trips may be far longer, so it
   // needs the wider windows of a distant one.

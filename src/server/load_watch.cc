@@ -33,13 +33,11 @@ std::string InSeconds(Duration time) {
 
 // A voter whose disk hangs answers no proposal, so it does not complete a majority.
 std::vector<NodeId> UnheardToReport(rpc::Peers& peers, const std::vector<NodeId>& members) {
-  const rpc::Detector& detector = peers.health().detector();
   const auto answers = [&](NodeId node) {
     return node == peers.identity().node || (peers.Hears(node) && !peers.StandingOf(node).hangs());
   };
   const bool isolated = !peers.HasMajority(answers);
   std::vector<NodeId> unheard;
-  if (!isolated && !detector.disk_trouble()) return unheard;
   std::ranges::copy_if(members, std::back_inserter(unheard),
                        [&](NodeId node) { return isolated ? !answers(node) : !peers.Hears(node); });
   return unheard;

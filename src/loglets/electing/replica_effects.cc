@@ -164,8 +164,7 @@ void HostedReplica::JudgeLeader() {
   if (leads && leader != last_leader_ && !core_->seal_applied() && context_->elected)
     context_->elected(id_, last_leader_);
   if (leader != NodeId()) last_leader_ = leader;
-  if (leads &&
-      (std::exchange(told_disks_, detector.disk_trouble() || !detector.calm()) || told_disks_)) {
+  if (leads && (std::exchange(told_disks_, !detector.calm()) || told_disks_)) {
     for (const Member& member : params_.members) {
       const rpc::Standing standing = context_->peers.StandingOf(member.replica.node);
       core_->SetFull(member.replica.node, standing.verdict == rpc::Verdict::kFull);
