@@ -74,7 +74,6 @@ void Detector::Reported(NodeId node, Incarnation incarnation, uint64_t version, 
   Estimate& peer = nodes_[node];
   if (peer.life.second != incarnation || version <= peer.version) return;
   if (peer.load.lag > RoundTrip::kUsualLoad) peer.late_until = now + Lateness::kMemory;
-  if (!peer.load.starting) peer.starting_since = now;
   peer.version = version;
   peer.load = std::move(load);
   Summarize();

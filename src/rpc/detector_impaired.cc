@@ -151,8 +151,7 @@ Standing Detector::StandingOf(const Replica& replica, Nodes group, Nodes members
     if (load.hung > Duration(0)) return kStalled;
     return load.full ? kFull : impairment;
   };
-  return {verdict(), load.disk, load.relieves,
-          now - Of(node).starting_since > std::chrono::seconds(5)};
+  return {verdict(), load.disk, load.relieves};
 }
 
 }  // namespace vlog::rpc

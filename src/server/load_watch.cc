@@ -84,7 +84,7 @@ void LoadWatch::MeasureWrites() {
   const double nanos = writes.sum() - std::exchange(write_nanos_, writes.sum());
   if (count == 0) return;
   const Duration last(static_cast<int64_t>(nanos / static_cast<double>(count)));
-  hung_after_ = std::clamp<Duration>(kOperations * last, kHungAfter, kAtMost);
+  hung_after_ = std::clamp<Duration>(kOperations * last, rpc::kBadDisk, kAtMost);
 }
 
 Duration LoadWatch::Stalled() const {

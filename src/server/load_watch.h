@@ -11,6 +11,7 @@
 #include "admin/node_status.h"
 #include "rpc/name_use.h"
 #include "rpc/peers.h"
+#include "rpc/standing.h"
 #include "server/log.h"
 #include "storage/journal.h"
 
@@ -33,8 +34,6 @@ class LoadWatch {
   const std::shared_ptr<rpc::RateBucket>& catch_up() const { return catch_up_; }
 
  private:
-  static constexpr Duration kHungAfter = std::chrono::seconds(5);
-
   struct Suspect {
     Incarnation incarnation;
     bool wanted = false;
@@ -71,7 +70,7 @@ class LoadWatch {
   Instant writing_since_ = Instant::Max();
   uint64_t writes_ = 0;  // of the journal, at the last look
   double write_nanos_ = 0;
-  Duration hung_after_ = kHungAfter;
+  Duration hung_after_ = rpc::kBadDisk;
 };
 
 }  // namespace vlog::server
