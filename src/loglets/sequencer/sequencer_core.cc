@@ -168,7 +168,10 @@ bool SequencerCore::lacks_room() const {
   return answering >= params_.write_quorum && answering - full < params_.write_quorum;
 }
 
+// A plain sequencer has only the CommitWatch of its shell, because its successor would be the same.
+// The others can leave out a member or have a protocol at fault, so they do not wait that long.
 Instant SequencerCore::commit_deadline() const {
+  if (params_.min_in_sync == 0 && !params_.routed()) return Instant::Max();
   Duration bound = params_.may_shrink() ? options_.lag_bound : options_.commit_bound;
   return waiting_since_ + ForAllHops(bound_ == nullptr ? bound : bound_->Of(bound, waiting_since_));
 }
