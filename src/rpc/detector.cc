@@ -1,7 +1,6 @@
 #include "rpc/detector.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "absl/container/inlined_vector.h"
 
@@ -186,13 +185,7 @@ RoundTrip Detector::Among(Nodes nodes, size_t quorum, NodeId leader, Instant now
   Duration links(0);
   Duration stall(0);
   Duration least = Duration::max();
-  // A delay that all peers show is a queue, which every call has to pass.
-  std::optional<std::pair<Duration, Duration>> queue;  // at present, and of late
   for (NodeId node : nodes) {
-    if (const Estimate& peer = Of(node); node != self_ && !peer.failed && ReportHolds(node, now)) {
-      const std::pair late(peer.delay.current(), peer.delay.recurring());
-      queue = std::min(queue.value_or(late), late);
-    }
     if (!Hears(node, now)) continue;
     links = std::max({links, Of(node).BacklogAt(now), Of(node).load.links});
     if (node == self_) continue;
@@ -205,9 +198,7 @@ RoundTrip Detector::Among(Nodes nodes, size_t quorum, NodeId leader, Instant now
                           OfQuorum(Part::kDistance, nodes, quorum, now);
   const Duration disk = std::max(OfQuorum(Part::kDisk, nodes, quorum, now),
                                  detour > RoundTrip::kUsualLoad ? detour : Duration(0));
-  const Duration backlog =
-      std::max(OfQuorum(Part::kBacklog, nodes, quorum, now), queue ? queue->first : Duration(0));
-  if (queue) links = std::max(links, queue->second);
+  const Duration backlog = OfQuorum(Part::kBacklog, nodes, quorum, now);
   needed = needed
                .WithLoad(disk + std::max(backlog,
                                          Hears(leader, now) ? Of(leader).load.links : Duration(0)))

@@ -34,8 +34,6 @@ using CallId = uint64_t;   // of one request to a peer; chosen by the core, neve
 using ReplyTo = uint64_t;  // of one request of a peer; chosen by the shell
 using Token = uint64_t;    // of one request of a client; chosen by the shell
 
-inline constexpr Duration kLastChoiceFor = std::chrono::seconds(30);
-
 // A message between replicas. `bodies` are bodies of batches as they lie; the header holds their
 // sizes and checksums, and whoever decodes the header verifies them. A received message has all
 // bodies joined in one piece, or none.
@@ -132,8 +130,8 @@ class ReplicaCore {
   // The host of `node` refuses connections or is silent. If it led, an election begins; the sign
   // may be wrong, so the others are asked as ever.
   virtual void NodeGone(NodeId, Instant) {}
-  // Clients cannot use this node, and the others can do without it. It is the last choice in the
-  // elections of the next kLastChoiceFor. REQUIRES: it leads.
+  // Clients cannot use this node, and the others can do without it. It leaves the next election
+  // to them. REQUIRES: it leads.
   virtual void Abdicate(Instant /*now*/) {}
 
   // --- What became of effects ---

@@ -46,7 +46,8 @@ void PaxosCore::NodeGone(NodeId node, Instant now) {
 
 void PaxosCore::Abdicate(Instant now) {
   proposer_.Resign();
-  election_.StandAside(now + electing::kLastChoiceFor);
+  constexpr int kElectionsAside = 8;
+  election_.StandAside(now + kElectionsAside * options_.silence_max);
   election_.Rearm(now);
 }
 

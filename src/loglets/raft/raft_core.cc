@@ -104,8 +104,6 @@ void RaftCore::ResetElection(Instant now) {
     auto jitter = static_cast<uint64_t>(options_.election_turn.count() / 4);
     wait = turn_ * options_.election_turn + Duration(static_cast<int64_t>(random_() % jitter));
   }
-  if (now < last_choice_until_)
-    aside_until_ = std::max(aside_until_, now + 2 * options_.election_max);
   election_at_ = std::max(now + wait, aside_until_);
 }
 
@@ -265,10 +263,7 @@ void RaftCore::StandAside(Duration pause, Instant now) {
   StepDown(now);
 }
 
-void RaftCore::Abdicate(Instant now) {
-  last_choice_until_ = now + electing::kLastChoiceFor;
-  StandAside(options_.longest_aside(), now);
-}
+void RaftCore::Abdicate(Instant now) { StandAside(options_.longest_aside(), now); }
 
 void RaftCore::SetFull(NodeId node, bool full) {
   for (auto& [replica, flow] : flows_) {

@@ -205,7 +205,6 @@ class RaftCore {
   Instant now_;                           // of the last step
   Instant election_at_ = Instant::Max();  // of a follower or candidate
   Instant aside_until_;                   // others are to lead, if they can
-  Instant last_choice_until_;             // each election begins without this replica
   std::optional<Instant> heard_leader_at_;
   Duration leader_rests_{0};  // silence that it announced, beyond the usual
   int hurries_ = 0;           // so many campaigns wait for their turn only, not for silence
