@@ -90,6 +90,12 @@ class RoundTrip {
     return local + 40 * excess_ + 12 * load_ + 4 * stall_;
   }
 
+  // A wait for another process must not outlast the delay that it allows for. So it sleeps only
+  // until this time, and then computes `until` again from the present estimate.
+  static Instant NextLook(Instant until, Instant now) {
+    return std::min(until, now + kLongest / 2);
+  }
+
   friend bool operator==(const RoundTrip&, const RoundTrip&) = default;
 
  private:

@@ -52,7 +52,7 @@ void LoadWatch::Look(Duration late, bool joined) {
   MeasureWrites();
   rpc::NodeLoad own{AboveUsual(journal_.load().Delay(Now())),
                     AboveUsual(detector.LinkDelay(members, Now())),
-                    stalled >= hung_after_ ? AboveUsual(stalled) : Duration(0)};
+                    stalled >= HungAfter() ? AboveUsual(stalled) : Duration(0)};
   for (NodeId witness : members) {
     if (detector.calm() || !peers_.Hears(witness)) continue;
     for (NodeId node : detector.Of(witness).complaints()) Complain(node);
@@ -67,24 +67,29 @@ void LoadWatch::Look(Duration late, bool joined) {
   const bool idle = std::exchange(entries_, journal_.stats().entries) == journal_.stats().entries;
   if (!idle) writes_until_ = Now() + kMeasureWritesOver;
   own.writes = Now() < writes_until_ + stalled;
-  // A slow disk may lose all its work, and would then seem healthy.
-  if (idle && detector.doubts_disk()) journal_.Probe();
+  // A slow disk may lose all its work, and would then seem healthy. One that has recovered from a
+  // stall would seem slow, while every log waits out that delay and writes nothing.
+  const bool recovered = own.disk > rpc::Detector::kTimesDelay * last_write_;
+  if (idle && (recovered || detector.doubts_disk())) journal_.Probe();
   PaceCatchUp(own.links > Duration(0) ||
               (own.disk > Duration(0) && journal_.QueuedBytes() > kCongestedBytes));
   detector.Review(std::move(own), late, stalled, members, Now());
   LogChanges();
 }
 
-// On a disk that is known to be slow, a write that starts a new file takes many times the last one.
 void LoadWatch::MeasureWrites() {
-  constexpr int kOperations = 10;
-  constexpr Duration kAtMost = std::chrono::seconds(30);
   const Histogram& writes = journal_.load().write_nanos();
   const uint64_t count = writes.count() - std::exchange(writes_, writes.count());
   const double nanos = writes.sum() - std::exchange(write_nanos_, writes.sum());
   if (count == 0) return;
-  const Duration last(static_cast<int64_t>(nanos / static_cast<double>(count)));
-  hung_after_ = std::clamp<Duration>(kOperations * last, rpc::kBadDisk, kAtMost);
+  last_write_ = Duration(static_cast<int64_t>(nanos / static_cast<double>(count)));
+}
+
+// On a disk that is known to be slow, a write that starts a new file takes many times the last one.
+Duration LoadWatch::HungAfter() const {
+  constexpr int kOperations = 10;
+  constexpr Duration kAtMost = std::chrono::seconds(30);
+  return std::clamp<Duration>(kOperations * last_write_, rpc::kBadDisk, kAtMost);
 }
 
 Duration LoadWatch::Stalled() const {
@@ -167,8 +172,8 @@ LoadStatus LoadWatch::status() const {
       status.unheard.push_back(node);
   }
   const std::string impairment = peers_.ImpairmentOf(self);
-  status.impaired = status.stalled >= hung_after_ || !impairment.empty();
-  if (status.stalled >= hung_after_) {
+  status.impaired = status.stalled >= HungAfter() || !impairment.empty();
+  if (status.stalled >= HungAfter()) {
     status.problem =
         "its disk has finished no write for " + InSeconds(status.stalled) + "; check the disk";
   } else if (status.impaired) {

@@ -11,7 +11,6 @@
 #include "admin/node_status.h"
 #include "rpc/name_use.h"
 #include "rpc/peers.h"
-#include "rpc/standing.h"
 #include "server/log.h"
 #include "storage/journal.h"
 
@@ -47,6 +46,7 @@ class LoadWatch {
 
   // For how long the oldest write in progress has not finished.
   Duration Stalled() const;
+  Duration HungAfter() const;
   void MeasureWrites();
   void Examine(NodeId node, Suspect& suspect);
   void Probe(NodeId node, Suspect& suspect);
@@ -70,7 +70,7 @@ class LoadWatch {
   Instant writing_since_ = Instant::Max();
   uint64_t writes_ = 0;  // of the journal, at the last look
   double write_nanos_ = 0;
-  Duration hung_after_ = rpc::kBadDisk;
+  Duration last_write_{0};
 };
 
 }  // namespace vlog::server

@@ -204,10 +204,12 @@ Task<StatusOr<ProposalId>> Reconfigurer::YieldTo(Intent intent, Segment last) {
     co_return ProposalId();
   }
   const ProposalId id = intent.successor.id;
-  const Instant grace_ends = Now() + context_.round_trip().Operation(kExpiredIntentGrace);
+  const Instant began = Now();
   while (context_.chain()->intent() && context_.chain()->intent()->successor.id == id) {
+    const Instant grace_ends = began + context_.round_trip().Operation(kExpiredIntentGrace);
     if (Now() >= grace_ends) co_return id;
-    Status changed = co_await context_.AwaitChange(context_.version(), grace_ends);
+    Status changed =
+        co_await context_.AwaitChange(context_.version(), RoundTrip::NextLook(grace_ends, Now()));
     if (!changed.ok() && !absl::IsDeadlineExceeded(changed)) co_return changed;
   }
   co_return ProposalId();

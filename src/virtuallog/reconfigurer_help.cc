@@ -70,15 +70,17 @@ Task<Status> Reconfigurer::HelpOnce(SegmentIndex sealed_segment) {
   // Nobody waits for a read: one that meets the chain half written pauses, a watch is told at once.
   if (!context_.watching() || !context_.chain()->intent()) context_.RefreshSoon();
   int64_t grace = 1 + static_cast<int64_t>(context_.env().RandomBelow(kGraceMillis));
-  Instant until = Now() + context_.round_trip().Needed().Write(std::chrono::milliseconds(grace));
-  Status changed;
-  do {
-    Duration more =
-        context_.chain()->intent() ? context_.round_trip().Handover(kOwnersTime) : Duration(0);
-    changed = co_await context_.AwaitChange(context_.version(), until + more);
+  const Instant began = Now();
+  for (;;) {
+    const RoundTrip trip = context_.round_trip();
+    const Instant until = began + trip.Needed().Write(std::chrono::milliseconds(grace)) +
+                          (context_.chain()->intent() ? trip.Handover(kOwnersTime) : Duration(0));
+    if (Now() >= until) break;
+    const Status changed =
+        co_await context_.AwaitChange(context_.version(), RoundTrip::NextLook(until, Now()));
     if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
-  } while (changed.ok());
-  if (!absl::IsDeadlineExceeded(changed)) co_return changed;
+    if (!changed.ok() && !absl::IsDeadlineExceeded(changed)) co_return changed;
+  }
   const uint64_t ticket =
       co_await context_.budget().recoveries->Enter(context_.log(), loglets::LogBudget::kAwaited);
   Status helped;
@@ -197,8 +199,13 @@ Task<StatusOr<Reconfigurer::Choice>> Reconfigurer::ChooseSuccessor(Segment last,
   // the time to complete it.
   if (kept && kept->kind == kMarkerKind && !chain->intent()) {
     constexpr Duration kDeletionTime = std::chrono::milliseconds(500);
-    const Instant until = Now() + context_.round_trip().Handover(kDeletionTime);
-    if (!context_.deleted()) (void)co_await context_.AwaitChange(context_.version(), until);
+    const Version known = context_.version();
+    for (const Instant began = Now(); !context_.deleted();) {
+      const Instant until = began + context_.round_trip().Handover(kDeletionTime);
+      const Status changed =
+          co_await context_.AwaitChange(known, RoundTrip::NextLook(until, Now()));
+      if (!absl::IsDeadlineExceeded(changed) || Now() >= until) break;
+    }
     if (context_.deleted()) co_return absl::AbortedError("superseded: the log was deleted");
   }
   if (kept && kept->id != choice.refused) {

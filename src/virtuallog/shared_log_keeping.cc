@@ -198,7 +198,7 @@ Task<Status> SharedLog::ChangeKeeping(KeepingChange change) {
 }
 
 Task<Status> SharedLog::ChangeKeepingOnce(KeepingChange change, Condition condition) {
-  Instant yield_until = env().scheduler().Now() + context_.round_trip().Operation(kYieldToSwap);
+  const Instant began = env().scheduler().Now();
   Status fresh = co_await context_.Refresh();
   for (bool proposed = false;;) {
     if (deleted()) co_return context_.Deleted();
@@ -212,8 +212,9 @@ Task<Status> SharedLog::ChangeKeepingOnce(KeepingChange change, Condition condit
       co_return doubts ? WithCauses(absl::UnknownError(Message(outdated)), kCauseOutdated)
                        : outdated;
     }
-    if (chain->intent() && env().scheduler().Now() < yield_until) {
-      fresh = co_await context_.AwaitChange(version, yield_until);
+    const Instant yield_until = began + context_.round_trip().Operation(kYieldToSwap);
+    if (const Instant now = env().scheduler().Now(); chain->intent() && now < yield_until) {
+      fresh = co_await context_.AwaitChange(version, RoundTrip::NextLook(yield_until, now));
       if (absl::IsDeadlineExceeded(fresh)) fresh = absl::OkStatus();
       continue;
     }

@@ -66,8 +66,7 @@ SequencerTiming SequencerLife::timing() const {
 // A process that was paused reads the waiting replies before it gives up on them.
 void SequencerLife::NotePause(Instant tick, Instant now) {
   if (tick < now - 2 * RoundTrip::kUsualLoad)
-    paused_until_ =
-        std::max(paused_until_, now + 2 * std::min(now - tick, RoundTrip::kHighestLoad));
+    paused_until_ = std::max(paused_until_, now + 2 * std::min(now - tick, RoundTrip::kLongest));
 }
 
 void SequencerLife::FollowLoad(Instant now) {
