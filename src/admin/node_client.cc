@@ -12,14 +12,15 @@
 
 namespace vlog::server {
 
-Task<StatusOr<NodeStatus>> AskStatus(std::shared_ptr<rpc::Channel> channel, Instant deadline) {
-  return AskStatus(std::move(channel), deadline, "");
+rpc::Call StatusCall(Instant deadline, const std::string& logs) {
+  rpc::Call call(kStatusMethod, logs, rpc::Payload(), deadline);
+  if (!logs.empty()) call.expiry = rpc::Expiry::kWithoutProgress;
+  return call;
 }
 
 Task<StatusOr<NodeStatus>> AskStatus(std::shared_ptr<rpc::Channel> channel, Instant deadline,
                                      std::string logs) {
-  rpc::Call call(kStatusMethod, logs, rpc::Payload(), deadline);
-  if (!logs.empty()) call.expiry = rpc::Expiry::kWithoutProgress;
+  rpc::Call call = StatusCall(deadline, logs);
   StatusOr<rpc::Reply> reply = co_await channel->Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);
   co_return DecodeStatus(*reply);

@@ -11,11 +11,11 @@
 
 namespace vlog::server {
 
+// With the loglets of one log, of none for "", or with up to 100,000 for rpc::kAllLogs.
+rpc::Call StatusCall(Instant deadline, const std::string& logs);
 // Errors as rpc::Channel; kInvalidArgument: the node's version answers something else.
-Task<StatusOr<NodeStatus>> AskStatus(std::shared_ptr<rpc::Channel> channel, Instant deadline);
-// With the loglets of one log, or with up to 100,000 for rpc::kAllLogs.
 Task<StatusOr<NodeStatus>> AskStatus(std::shared_ptr<rpc::Channel> channel, Instant deadline,
-                                     std::string logs);
+                                     std::string logs = "");
 Task<StatusOr<Members>> AskMembers(std::shared_ptr<rpc::Channel> channel, Instant deadline);
 
 class MemberFollower;

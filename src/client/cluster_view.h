@@ -112,6 +112,7 @@ struct LookOptions {
   std::string only;                           // this log and no other; "": all
   Duration answer = std::chrono::seconds(2);  // how long a node is waited for
   bool survey = false;                        // asks the replicas of every segment what they hold
+  bool skip_silent = false;   // does not wait for a node that a majority reports as silent
   bool skip_deleted = false;  // `unfinished` may lack the deleted logs, which saves their reads
 };
 

@@ -2,12 +2,14 @@
 #include <algorithm>
 
 #include "absl/strings/str_split.h"
+#include "admin/node_wire.h"
 #include "async/task_group.h"
 #include "client/access.h"
 #include "client/act_caller.h"
 #include "client/cluster.h"
 #include "client/cluster_view.h"
 #include "consensus/quorum.h"
+#include "rpc/call_table.h"
 #include "virtuallog/monitor_core.h"
 #include "virtuallog/restored_quorum.h"
 
@@ -16,19 +18,32 @@ namespace {
 
 constexpr int kLooksAtOnce = 16;
 
-Task<void> AskNode(Cluster& cluster, NodeId node, Instant deadline, std::string logs,
+Task<StatusOr<server::NodeStatus>> AskStatus(Cluster& cluster, NodeId node, Instant deadline,
+                                             const LookOptions* options) {
+  const std::string logs = options->logs && options->only.empty() ? rpc::kAllLogs : options->only;
+  rpc::Peers& peers = cluster.nodes().peers();
+  const auto start = [&](rpc::CallDone done) {
+    peers.Beside(node)->Start(
+        server::StatusCall(deadline, logs),
+        options->skip_silent ? peers.UnlessSilent(node, std::move(done)) : std::move(done));
+  };
+  const StatusOr<rpc::Reply> reply = co_await rpc::RunCall(cluster.env().scheduler(), start);
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  co_return server::DecodeStatus(*reply);
+}
+
+Task<void> AskNode(Cluster& cluster, NodeId node, Instant deadline, const LookOptions* options,
                    NodeView* view) {
-  const std::optional<env::Address> address = cluster.nodes().peers().AddressOf(node);
-  StatusOr<server::NodeStatus> status =
-      co_await server::AskStatus(cluster.nodes().peers().Beside(node), deadline, logs);
+  rpc::Peers& peers = cluster.nodes().peers();
+  const std::optional<env::Address> address = peers.AddressOf(node);
+  StatusOr<server::NodeStatus> status = co_await AskStatus(cluster, node, deadline, options);
   // Meanwhile the node may have been found at another address, or its link to be congested.
   // An idle connection learns only now that its node has been restarted.
-  rpc::Peers& peers = cluster.nodes().peers();
   if (!status.ok() &&
       (env::DisconnectOf(status.status()) == env::Disconnect::kReset ||
        peers.AddressOf(node) != address || peers.round_trip().stall() > Duration(0))) {
     deadline = cluster.env().scheduler().Now() + peers.round_trip().Nested(std::chrono::seconds(1));
-    status = co_await server::AskStatus(cluster.nodes().peers().Beside(node), deadline, logs);
+    status = co_await AskStatus(cluster, node, deadline, options);
   }
   view->answer = status.status();
   if (status.ok()) view->status = *std::move(status);
@@ -39,14 +54,13 @@ Task<void> AskNode(Cluster& cluster, NodeId node, Instant deadline, std::string 
 
 // Those that are not in the view yet.
 Task<void> AskNodes(Cluster& cluster, LookOptions options, ClusterView* view) {
-  const std::string logs = options.logs && options.only.empty() ? rpc::kAllLogs : options.only;
   async::Scheduler& scheduler = cluster.env().scheduler();
   Instant deadline = scheduler.Now() + cluster.nodes().peers().round_trip().Nested(options.answer);
   async::TaskGroup asking(scheduler);
   for (const auto& [node, member] : cluster.members().nodes) {
     auto [each, added] = view->nodes.try_emplace(node);
     each->second.member = member;
-    if (added) asking.Spawn(AskNode(cluster, node, deadline, logs, &each->second));
+    if (added) asking.Spawn(AskNode(cluster, node, deadline, &options, &each->second));
   }
   co_await asking.Join();
 }

@@ -112,6 +112,7 @@ Task<StatusOr<SwapPlan>> PlanSwap(Cluster& cluster, std::string log, SwapWish wi
   SwapPlan plan;
   LookOptions options;
   options.only = log;
+  options.skip_silent = true;
   plan.view = co_await Look(cluster, options);
   VLOG_CO_RETURN_IF_ERROR(plan.view.metastore);
   StatusOr<virtuallog::Chain> chain = co_await OpenChain(cluster, log);

@@ -144,6 +144,26 @@ RoundTrip Peers::RoundTripAmong(std::span<const NodeId> voters, size_t quorum,
                 [&](Instant now) { return health_.detector().Among(voters, quorum, leader, now); });
 }
 
+CallDone Peers::UnlessSilent(NodeId node, CallDone done) {
+  auto once = std::make_shared<CallDone>(std::move(done));
+  WatchSilence(node, once);
+  return [once](StatusOr<Reply> reply) {
+    if (*once) std::exchange(*once, nullptr)(std::move(reply));
+  };
+}
+
+void Peers::WatchSilence(NodeId node, std::weak_ptr<CallDone> done) {
+  auto look = [this, alive = alive_, node, done = std::move(done)] {
+    const std::shared_ptr<CallDone> once = done.lock();
+    if (!*alive || once == nullptr || !*once) return;
+    const auto heard = std::ranges::count_if(members_, [this](NodeId n) { return Hears(n); });
+    if (2 * heard <= std::ssize(members_) || StandingOf(node).verdict != Verdict::kSilent)
+      return WatchSilence(node, once);
+    std::exchange(*once, nullptr)(absl::UnknownError("a majority of the nodes does not hear it"));
+  };
+  env_.scheduler().StartTimer(env_.scheduler().Now() + RoundTrip::kUsualLoad, std::move(look));
+}
+
 Standing Peers::StandingOf(const Replica& replica, std::span<const NodeId> group) const {
   return health_.detector().StandingOf(replica, group, members_, env_.scheduler().Now());
 }

@@ -140,6 +140,7 @@ Task<int> CreateLog(Shell& shell, CreateArguments arguments) {
   }
   client::LookOptions options;
   options.logs = false;
+  options.skip_silent = true;
   client::ClusterView view = co_await client::Look(**cluster, options);
   if (!view.metastore.ok()) co_return Fail(view.metastore);
   client::NewPlacement wanted;

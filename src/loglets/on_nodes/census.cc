@@ -43,7 +43,8 @@ Task<StatusOr<CensusResult>> TakeCensus(env::Env& env, rpc::Peers& peers, Census
     asked->result.late.insert(node);
     auto answered = [asked, node](StatusOr<rpc::Reply> reply) { asked->Take(node, reply); };
     rpc::Call call(request.method, std::string(), rpc::Payload(), deadline);
-    peers.Share(node, std::move(call), std::move(answered));
+    peers.Share(node, std::move(call),
+                request.enough ? peers.UnlessSilent(node, answered) : rpc::CallDone(answered));
   }
   while (!asked->result.late.empty()) {
     bool enough = request.enough && request.enough(asked->result.nodes);

@@ -20,7 +20,8 @@ struct CensusRequest {
   rpc::Method method = 0;  // of the kind; names no loglet and gets a NodeAnswer
   std::vector<NodeId> nodes;
   Duration patience{0};  // with those that are silent
-  // Once those who have answered are enough, the others have this long. Null: all are waited for.
+  // Once those who have answered are enough, the others have this long. Null: all are waited for,
+  // also those that a majority reports as silent.
   Enough enough = {};
   Duration stragglers{0};
   // Stretches `stragglers`; none: that of all nodes.

@@ -231,13 +231,14 @@ Task<Status> PaxosMetastore::CheckProtocol(Protocol protocol) {
     spoken[member] = std::max(spoken[member], disks.ProtocolOf(member));
     return spoken[member] < protocol;
   };
-  if (std::none_of(members.begin(), members.end(), is_older)) co_return absl::OkStatus();
   // It may have another version by now, and whoever answers remembers those that do not.
-  std::vector<NodeInfo> infos =
-      co_await AskNodes(context_, members, members.size(), context_->timing().call_timeout);
-  for (const NodeInfo& info : infos) {
-    for (const auto& [member, heard] : info.protocols) {
-      spoken[member] = std::max(spoken[member], heard);
+  for (const size_t enough : {consensus::Majority(members.size()), members.size()}) {
+    if (std::ranges::none_of(members, is_older)) break;
+    const std::vector<NodeInfo> infos =
+        co_await AskNodes(context_, members, enough, context_->timing().call_timeout);
+    for (const NodeInfo& info : infos) {
+      for (const auto& [member, heard] : info.protocols)
+        spoken[member] = std::max(spoken[member], heard);
     }
   }
   auto older = std::find_if(members.begin(), members.end(), is_older);
