@@ -83,6 +83,11 @@ void TailCheckCore::Tick(Instant now) {
       if (tail) ++reachable;
     }
     size_t needed = std::max<size_t>(params_.write_quorum, params_.seal_quorum());
+    // They differ until a late leader has delivered or has been replaced, which appends await too.
+    if (reachable >= needed && !std::exchange(awaits_leader_, true)) {
+      deadline_ = now + 3 * options_.bound;
+      return Tick(now);
+    }
     std::string cause =
         reachable < needed
             ? absl::StrCat("the quorum is ", needed)

@@ -78,6 +78,7 @@ class TailCheckCore {
   std::vector<bool> lost_;                    // other disks
   Offset smallest_bound_ = kMaxOffset;        // U
   Instant deadline_;
+  bool awaits_leader_ = false;
   Instant resend_at_;
   std::optional<StatusOr<Answer>> done_;
   std::vector<Ask> output_;
