@@ -383,6 +383,8 @@ void HostedReplica::Arm() {
   constexpr Duration kLongestPause = std::chrono::seconds(20);
   if (IsLed() || core_->sealed() || !waiters_.empty() || !asked_.empty()) wanted_at_ = Clock();
   Instant next = std::min(core_->next_tick(), commits_.next());
+  if (!IsLed() && next != Instant::Max() && trip_.Needed().load() > Duration(0))
+    next = RoundTrip::NextLook(next, Clock());
   if (const Duration futile = Clock() - wanted_at_; futile > kPromptFor || CannotWin())
     next = std::max(next, Clock() + std::clamp(futile / 2, kPromptFor / 4, kLongestPause));
   if (next >= tick_.due() || queued_) return;

@@ -266,6 +266,17 @@ std::string SealCore::KeptProposal() const {
   return first;
 }
 
+void SealCore::Shorten(const SealOptions& options, Instant now) {
+  if (options.hedge >= options_.hedge) return;
+  options_.hedge = options.hedge;
+  options_.resend = options.resend;
+  options_.repair = options.repair;
+  hedge_until_ = std::min(hedge_until_, now + options.hedge);
+  stragglers_until_ = std::min(stragglers_until_, now + options.hedge);
+  gather_until_ = std::min(gather_until_, now + options.repair.gather);
+  resend_at_ = std::min(resend_at_, now + options.resend);
+}
+
 void SealCore::Tick(Instant now) {
   if (done_) return;
   if (attempt_ == 0 && now >= hedge_until_) BeginAttempt(now);

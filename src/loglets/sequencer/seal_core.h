@@ -100,6 +100,8 @@ class SealCore {
   void OnLost(size_t server, Instant now);
   void OnRead(Attempt attempt, QuestionId id, const ReadReply& reply, Instant now);
   void OnWritten(Attempt attempt, QuestionId id, const ServerWord& word, Instant now);
+  // The estimate of the delays may have fallen since the seal began.
+  void Shorten(const SealOptions& options, Instant now);
   void Tick(Instant now);
   // As RepairCore::Prolong().
   void Prolong(Instant now) {
@@ -137,7 +139,7 @@ class SealCore {
   std::string KeptProposal() const;
 
   const Params params_;
-  const SealOptions options_;
+  SealOptions options_;
   const std::string proposal_;
   Attempt attempt_ = 0;                         // 0: only the sequencer was asked
   std::vector<std::optional<Answer>> answers_;  // of this attempt

@@ -24,9 +24,11 @@ Task<StatusOr<SealResult>> SealRun::Run(std::shared_ptr<SealRun> self) {
   self->Pump();
   while (!self->core_.result()) {
     if (self->stopped_) co_return absl::CancelledError("the process is stopping");
-    Status waited = co_await self->moved_.Wait(self->core_.next_tick());
+    const Instant until = self->core_.next_tick();
+    Status waited = co_await self->moved_.Wait(RoundTrip::NextLook(until, self->client_->Now()));
     if (waited.ok()) continue;
     if (!absl::IsDeadlineExceeded(waited)) co_return waited;
+    self->core_.Shorten(self->client_->timing().seal, self->client_->Now());
     if (self->transfers_ > 0) self->core_.Prolong(self->client_->Now());
     for (size_t server = 0; server < replicas.size(); ++server) {
       if (self->IsAlive(server)) self->core_.OnAlive(server, self->client_->Now());

@@ -22,7 +22,7 @@ endif()
 
 set(built_in "")
 foreach(name quorum cluster cluster-disks cluster-rivals elections raft-rivals consumers workflows replicas
-             replica-mistakes services kv far-swaps random lasting lasting-three)
+             replica-mistakes services kv far-swaps long-pauses random lasting lasting-three)
   file(READ built_in/${name}.vlog text)
   string(APPEND built_in "{\"${name}\", R\"vlog(${text})vlog\"},\n")
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS built_in/${name}.vlog)
