@@ -1,5 +1,15 @@
-// The failure detector of a process. It has one estimate for each node, and decides which nodes are
-// silent or impaired and how long timeouts are. Pure. Nothing here affects safety.
+// The failure detector of a process. It has one estimate for each node, and decides what standing
+// each node has and how long timeouts are. Pure. Nothing here affects safety.
+//
+// The model: a node measures its own disk, links and timers, and reports them in its pings. An
+// observer adds only what it can see itself, which is silence and the delay of echoes. A node is at
+// fault only in comparison with a majority that does better, because a fault that all nodes share
+// is load, and replacing a leader adds load. StandingOf() turns the reports into one verdict.
+//
+// The simpler model is one timeout for each peer that follows its slowest replies. We rejected it
+// because a reply says nothing about storing: a full, wiped or starting node answers fastest of
+// all, and would shorten the waits for the slow quorum that does the work. Nor can the slowest
+// member set all waits, because then a single bad node delays the failover that would remove it.
 //
 // Invariant: while one other peer is prompt, the time until a node with idle links is suspected
 // depends on no third node. The node itself can extend it only after it has replaced a late leader.
@@ -32,8 +42,7 @@ struct NodeLoad {
   bool slow = false;      // it has stayed much slower than other nodes
   bool relieves = false;  // it has replaced a late leader, so its own lateness may be overload
   bool full = false;      // its disk rejects records
-  // Nodes that it does not hear; reported only while no majority answers it, or any disk is full
-  // or hangs. Without a majority, the nodes whose disks hang are listed too.
+  // Nodes that it does not hear. Without a majority, those whose disks hang are listed too.
   std::vector<NodeId> unheard;
   bool starting = false;  // it has not joined its cluster yet, and refuses all work at once
   friend bool operator==(const NodeLoad&, const NodeLoad&) = default;
@@ -81,7 +90,6 @@ class Detector {
    private:
     friend class Detector;
     NodeLoad load;
-    Instant starting_since;  // if its load says that it is starting
   };
 
   // `self` is 0 in a client. Peers that name no interval are taken to have this one.
@@ -122,10 +130,8 @@ class Detector {
   // The longest distance of this process, and of any node.
   Duration longest() const { return longest_; }
   Duration farthest() const { return farthest_; }
-  // No node reports a slow disk, a slow link or an impairment.
+  // No node reports a slow or full disk, a slow link or an impairment.
   bool calm() const { return calm_; }
-  // Some node has reported a full or hung disk.
-  bool disk_trouble() const { return disk_trouble_; }
 
   // --- The standing of nodes, in detector_impaired.cc. `members` includes this node. ---
   // For work among the nodes of `group`, which may be empty. A disk of 0 matches any.
@@ -157,7 +163,6 @@ class Detector {
   Duration longest_{0};
   Duration farthest_{0};
   bool calm_ = true;
-  bool disk_trouble_ = false;
   Instant delays_until_;  // afterwards no estimate has a delay or a backlog
 
   Lateness writes_;

@@ -171,6 +171,25 @@ TEST_CASE("Overload: the status names a node that reaches none of its peers") {
   CHECK(client::ImpairmentOf(View(world), NodeId(3)) == "it cannot reach nodes 1, 2");
 }
 
+TEST_CASE("Overload: a look may skip a node that the others report as silent, and no other") {
+  const auto [frozen, skips] =
+      GENERATE(table<bool, bool>({{true, true}, {true, false}, {false, true}}));
+  OperatorWorld world(1);
+  if (frozen) {
+    world.nodes.world.Pause(world.nodes.env(3).life(), Instant::Max());
+  } else {
+    world.nodes.fabric.Cut("n3", "n1");
+  }
+  world.nodes.RunFor(seconds(5));
+  client::LookOptions options;
+  options.skip_silent = skips;
+  const Instant began = world.nodes.world.now();
+  const client::ClusterView view = world.user.Run(client::Look(*world.user.cluster, options));
+  CHECK(view.metastore.ok());
+  CHECK(view.nodes.at(NodeId(3)).answer.ok() == !frozen);
+  CHECK((world.nodes.world.now() - began < seconds(1)) == skips);
+}
+
 TEST_CASE("Overload: a leader that drops new connections is replaced within ten seconds") {
   const std::string kind = GENERATE(Kinds());
   Passes(kind,

@@ -51,7 +51,6 @@ class CommitWatch {
   // Whether a quorum, with this leader or without it, can do without the slow disks.
   [[nodiscard]] bool HasPromptQuorum(const rpc::Peers::Carriers& carriers) const;
   [[nodiscard]] bool IsPrompt(NodeId node) const;
-  // False if its disk is full or hangs, or if neither this process nor any of its peers hears it.
   [[nodiscard]] bool MayStore(NodeId node) const;
 
   rpc::Peers& peers_;
@@ -62,7 +61,7 @@ class CommitWatch {
   uint64_t progress_ = 0;
   Instant since_;
   Instant next_ = Instant::Max();
-  Duration allowance_{0};  // the most that disks and links have needed in this wait
+  Duration allowance_{0};  // the part of this wait that disks and links excuse
   size_t hung_ = 0;        // voters, when that was measured
 };
 

@@ -46,9 +46,10 @@ struct SequencerOptions {
   size_t max_waiting_bytes = 64 << 20;  // the same, of bodies
   size_t max_kept_bytes = on_nodes::kKeptBytes;  // committed, kept for slow servers
   size_t max_writers = 1'000'000;  // beyond: asks for a successor and takes no new writer
-  Duration commit_bound = std::chrono::milliseconds(500);  // without a commit while batches wait
-  Duration lag_bound = std::chrono::milliseconds(250);     // the same, if an in-sync set may shrink
-  Duration drain_bound = std::chrono::milliseconds(200);   // of draining and handing over
+  // Without a commit while batches wait, for an in-sync set or a protocol.
+  Duration commit_bound = std::chrono::milliseconds(500);
+  Duration lag_bound = std::chrono::milliseconds(250);    // the same, if an in-sync set may shrink
+  Duration drain_bound = std::chrono::milliseconds(200);  // of draining and handing over
 
   SequencerOptions With(const ProtocolLimits& limits) const;
 };
