@@ -326,10 +326,10 @@ TEST_CASE("Detector: a client in an outage sends at most 20 requests a second, a
 TEST_CASE("Detector: a new chain ends the pause of a waiting writer") {
   client::NewLog made = OfKind("sequencer");
   made.policy = loglets::Policy{.kind = "sequencer", .copies = 3, .write_quorum = 3};
+  made.placement.sequencer = NodeId(3);
   OperatorWorld world(GENERATE(1, 2, 3), 3, made);
   Writer writer(world.nodes, "writer");
   world.nodes.Kill(3);
-  world.appender->Append("ends the segment", [](const StatusOr<Lsn>&) {});
   world.nodes.RunFor(seconds(5));
   writer.Keep(1, 10);
   world.nodes.RunFor(seconds(20));

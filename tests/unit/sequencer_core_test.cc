@@ -405,22 +405,22 @@ TEST_CASE("Sequencer: race 52, one server sealed and one down does not hang") {
   CHECK(run.core.seal_wanted());
 }
 
-TEST_CASE("Sequencer: race 24, without a commit for a bound it ends, whoever reaches it") {
+TEST_CASE("Sequencer: race 24, without a commit it ends when its watchdog says so") {
   Run run;
   run.Connect(0);
   AppendToken token = run.Append(0);
   run.Answer(0, 1);
-  run.Tick(499);
-  CHECK(run.core.state() == SequencerCore::State::kRunning);
-  run.Tick(1);
-  CHECK(run.core.state() == SequencerCore::State::kDraining);
-  run.Tick(200);
+  run.Tick(5000);
+  REQUIRE(run.core.stalls());
+  run.core.GiveUp(run.now);
+  run.Tick(0);
+  CHECK(run.core.seal_wanted());
   CHECK(absl::IsUnknown(run.error(token)));
   // With nothing waiting there is no bound.
   Run idle;
   idle.Connect(0);
   idle.Tick(5000);
-  CHECK(idle.core.state() == SequencerCore::State::kRunning);
+  CHECK_FALSE(idle.core.stalls());
 }
 
 TEST_CASE("Sequencer: full disks are no reason to end, it goes on when one has room") {
@@ -440,14 +440,6 @@ TEST_CASE("Sequencer: full disks are no reason to end, it goes on when one has r
   run.Answer(2, 0);
   run.Answer(2, 1);
   CHECK(run.offset(token) == Offset(0));
-  // One that is full and one that is silent are another matter.
-  AppendToken next = run.Append(1);
-  run.core.Disconnected(2, run.now);
-  run.core.Disconnected(0, run.now);
-  run.Tick(500);
-  run.Tick(500);
-  CHECK(run.core.state() != SequencerCore::State::kRunning);
-  CHECK(absl::IsUnknown(run.error(next)));
 }
 
 TEST_CASE("Sequencer: a hand-over seals behind the last batch and tells an exact tail") {

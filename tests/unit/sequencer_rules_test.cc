@@ -163,6 +163,8 @@ TEST_CASE("Tail check: race 10, with a dead sequencer and no agreement it ends a
   check.Tick(Instant() + options.resend);
   CHECK(check.TakeOutput().size() == 2);  // the lost replica is not asked again
   check.Tick(Instant() + options.bound);
+  CHECK_FALSE(check.result());  // The leader may only be late.
+  check.Tick(Instant() + 4 * options.bound);
   REQUIRE(check.result());
   CHECK(absl::IsUnavailable(check.result()->status()));
   CHECK(check.next_tick() == Instant::Max());
