@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "async/event.h"
+#include "async/task_group.h"
 #include "env/retry.h"
 
 namespace vlog::server {
@@ -69,6 +70,13 @@ void AskSeed(env::Env& env, const rpc::Identity& self, const env::Address& seed,
   search->channels.push_back(std::move(channel));
 }
 
+// A connection that is closed waits for its peer, so one to a frozen seed would delay the exit of a
+// short command. One that is still open is dropped at the exit.
+Task<void> KeepOpen(async::Scheduler* scheduler, std::shared_ptr<Search> search) {
+  (void)co_await scheduler->Sleep(2 * env::kCloseLinger);
+  search->channels.clear();
+}
+
 }  // namespace
 
 Task<StatusOr<SeedAnswer>> AskSeeds(env::Env& env, rpc::Identity self,
@@ -84,7 +92,11 @@ Task<StatusOr<SeedAnswer>> AskSeeds(env::Env& env, rpc::Identity self,
         waited = co_await search->heard.Wait(next);
       }
       if (absl::IsCancelled(waited)) co_return waited;
-      if (search->found) co_return *std::move(search->found);
+      if (!search->found) continue;
+      std::erase_if(search->channels, [](const auto& each) { return each->pending_calls() == 0; });
+      if (!search->channels.empty())
+        async::SpawnRoot(env.scheduler().executor(), KeepOpen(&env.scheduler(), search));
+      co_return *std::move(search->found);
     }
     if (search->refused) co_return absl::PermissionDeniedError(search->reasons);
     Instant again = retry.NextAttempt();

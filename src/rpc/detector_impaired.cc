@@ -136,13 +136,13 @@ Standing Detector::StandingOf(const Replica& replica, Nodes group, Nodes members
   const auto vouches = [&](NodeId witness) {
     return witness != self_ && Hears(witness, now) && !lacks(witness, node);
   };
+  const Verdict impairment = ImpairmentOf(node, members, now);
   const auto verdict = [&] {
     using enum Verdict;
     const DiskId disk = node == self_ ? disk_ : Of(node).life.first;
     if (disk != DiskId() && replica.disk != DiskId() && disk != replica.disk) return kOtherDisk;
     const bool heard = Hears(node, now);
     if (!heard && std::ranges::none_of(members, vouches)) return kSilent;
-    const Verdict impairment = ImpairmentOf(node, members, now);
     if (impairment == kHung || impairment == kUnconnectable) return impairment;
     if (!heard) return kUnheard;
     if (load.starting) return kStarting;
@@ -151,7 +151,7 @@ Standing Detector::StandingOf(const Replica& replica, Nodes group, Nodes members
     if (load.hung > Duration(0)) return kStalled;
     return load.full ? kFull : impairment;
   };
-  return {verdict(), load.disk, load.relieves};
+  return {verdict(), load.disk, load.relieves, impairment == Verdict::kSlow};
 }
 
 }  // namespace vlog::rpc

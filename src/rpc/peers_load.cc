@@ -156,7 +156,11 @@ void Peers::WatchSilence(NodeId node, std::weak_ptr<CallDone> done) {
   auto look = [this, alive = alive_, node, done = std::move(done)] {
     const std::shared_ptr<CallDone> once = done.lock();
     if (!*alive || once == nullptr || !*once) return;
-    const auto heard = std::ranges::count_if(members_, [this](NodeId n) { return Hears(n); });
+    // The report of a node is as old as its last frame, which is long ago on a resting connection.
+    const Instant lately = env_.scheduler().Now() - RoundTrip::kLongest / 2;
+    const auto heard = std::ranges::count_if(members_, [&](NodeId each) {
+      return each == identity_.node || To(each)->last_heard() > lately;
+    });
     if (2 * heard <= std::ssize(members_) || StandingOf(node).verdict != Verdict::kSilent)
       return WatchSilence(node, once);
     std::exchange(*once, nullptr)(absl::UnknownError("a majority of the nodes does not hear it"));
@@ -172,13 +176,12 @@ Standing Peers::StandingOf(NodeId node) const { return StandingOf({node, DiskId(
 
 std::string Peers::ImpairmentOf(NodeId node) const {
   if (health_.detector().calm()) return "";
-  switch (StandingOf(node).verdict) {
+  const Standing standing = StandingOf(node);
+  switch (standing.verdict) {
     case Verdict::kHung:
       return "its disk hangs";
     case Verdict::kUnconnectable:
       return "most other nodes could not use a new connection to it";
-    case Verdict::kSlow:
-      return "it is much slower than other nodes";
     // Silence and a lack of commits have their own rules.
     case Verdict::kOtherDisk:
     case Verdict::kSilent:
@@ -187,14 +190,15 @@ std::string Peers::ImpairmentOf(NodeId node) const {
     case Verdict::kCutOff:
     case Verdict::kStalled:
     case Verdict::kFull:
+    case Verdict::kSlow:
     case Verdict::kFit:
       break;
   }
-  return "";
+  return standing.slow ? "it is much slower than other nodes" : "";
 }
 
 bool Peers::IsUnusable(NodeId node) const {
-  return !ImpairmentOf(node).empty() && StandingOf(node).verdict != Verdict::kSlow;
+  return !ImpairmentOf(node).empty() && !StandingOf(node).slow;
 }
 
 }  // namespace vlog::rpc

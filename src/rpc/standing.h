@@ -23,14 +23,11 @@ enum class Verdict : uint8_t {
   kFit,
 };
 
-// The one threshold of a bad disk. A disk that needs this long for a write is not waited for if a
-// quorum can do without it, and one that finishes none for at least this long hangs.
-inline constexpr Duration kBadDisk = std::chrono::seconds(3);
-
 struct Standing {
   Verdict verdict = Verdict::kFit;
   Duration write_latency{0};  // 0 if it is usual
   bool overloaded = false;    // it has replaced a late leader, so the load may be what delays it
+  bool slow = false;          // kSlow applies, although an earlier verdict may hide it
 
   [[nodiscard]] bool hangs() const {
     return verdict == Verdict::kHung || verdict == Verdict::kStalled;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_format.h"
 #include "admin/node_wire.h"
+#include "base/bad_disk.h"
 #include "rpc/standing.h"
 
 namespace vlog::server {
@@ -89,7 +90,7 @@ void LoadWatch::MeasureWrites() {
 Duration LoadWatch::HungAfter() const {
   constexpr int kOperations = 10;
   constexpr Duration kAtMost = std::chrono::seconds(30);
-  return std::clamp<Duration>(kOperations * last_write_, rpc::kBadDisk, kAtMost);
+  return std::clamp<Duration>(kOperations * last_write_, kBadDisk, kAtMost);
 }
 
 Duration LoadWatch::Stalled() const {

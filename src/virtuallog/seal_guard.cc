@@ -4,12 +4,13 @@
 #include <map>
 #include <memory>
 
+#include "base/bad_disk.h"
 #include "loglets/quorums.h"
 
 namespace vlog::virtuallog {
 namespace {
 
-constexpr Duration kHungAfter = std::chrono::seconds(5);
+constexpr Duration kPollTimeout = std::chrono::seconds(10);
 
 // The replicas' answers. Those that come after the verdict find it still here.
 struct SealPoll {
@@ -33,7 +34,7 @@ Task<void> AskWhetherItCanSeal(LogContext* context, loglets::LogletKind* kind, S
     });
     can_seal = own == found.end();
     if (can_seal || own->state == loglets::Inventory::State::kSilent ||
-        own->state == loglets::Inventory::State::kLost || own->pending_write >= kHungAfter)
+        own->state == loglets::Inventory::State::kLost || own->pending_write >= kBadDisk)
       break;
     can_seal = own->pending_write == Duration(0) || own->pending_write <= pending;
     pending = own->pending_write;
@@ -63,7 +64,7 @@ Task<Status> CheckSealCanFinish(LogContext* context, Segment last) {
     return poll->can_seal.contains(life.node) && poll->can_seal.at(life.node);
   };
   const Instant deadline =
-      context->env().scheduler().Now() + context->round_trip().Operation(2 * kHungAfter);
+      context->env().scheduler().Now() + context->round_trip().Operation(kPollTimeout);
   Status waited;
   while (waited.ok() && !CheckCanSeal(needs, confirmed).ok() &&
          poll->can_seal.size() < group.some_of.size())
