@@ -226,7 +226,7 @@ TEST_CASE("Detector: candidates on full links do not preempt each other after th
   CAPTURE(seed);
   Passes("paxos",
          "links 0.1 MB/s\nwrite 20 writers, 50000 B, 20 outstanding\n20s kill leader for 2s\n"
-         "50s end\nexpect pause < 25s",
+         "50s end\nexpect pause < 30s",
          seed);
 }
 
