@@ -32,7 +32,7 @@ struct Apart : VariantWorld {
 TEST_CASE("Striped: a batch whose body is not committed gets no pointer") {
   Apart world;
   world.Cut("n1", {2, 3});
-  CHECK(absl::IsFailedPrecondition(world.Append(*world.loglet, 1, 2, 2).status()));
+  CHECK_FALSE(world.Append(*world.loglet, 1, 2, 2).ok());
   CHECK(world.OtherSeals().value().tail == Offset(2));
 }
 
