@@ -159,7 +159,7 @@ void Peers::WatchSilence(NodeId node, std::weak_ptr<CallDone> done) {
     // The report of a node is as old as its last frame, which is long ago on a resting connection.
     const Instant lately = env_.scheduler().Now() - RoundTrip::kLongest / 2;
     const auto heard = std::ranges::count_if(members_, [&](NodeId each) {
-      return each == identity_.node || To(each)->last_heard() > lately;
+      return each == identity_.node || (Hears(each) && To(each)->last_heard() > lately);
     });
     if (2 * heard <= std::ssize(members_) || StandingOf(node).verdict != Verdict::kSilent)
       return WatchSilence(node, once);

@@ -579,7 +579,7 @@ TEST_CASE("Cancellation: callers that share the work of a cancelled call get the
                              CALL(s.replica->Propose("x")), CALL(s.store->OpenLog("b", true)));
   Call cancelled(s.world.person.env->scheduler().executor(), make(s));
   Call other(s.world.person.env->scheduler().executor(), make(s));
-  s.world.nodes.RunUntil([&] { return other.begun; });
+  s.world.nodes.RunUntil([&] { return cancelled.begun && other.begun; });
   for (int step = 0; step < steps; ++step) s.world.nodes.world.Step();
   cancelled.Cancel();
   REQUIRE(s.world.nodes.RunUntil([&] { return cancelled.result && other.result; }));

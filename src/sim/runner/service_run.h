@@ -35,7 +35,7 @@ class ServiceRun final : public Workload {
     std::weak_ptr<SimProcess> process = {};  // of its last life, which may be over
     bool stopping = false;
     env::LifeId returned = 0;  // the last life in which it has returned
-    Duration pause{0};  // before its next life, after an error
+    Duration pause{0};         // before its next life, after an error
     int failed_stops = 0;
   };
 
