@@ -165,8 +165,10 @@ TEST_CASE("Detector: slowness that follows the leadership costs one failover") {
   // The one second of pauses after a stall can be too short for node 1 to measure them. The
   // slowness then begins with its successor.
   const bool began_later = load.starts_with("a stall") && !was_late;
+  // So may any node after an in-sync set has sealed itself because a retransmission took too long.
+  const bool lagged = kind == "isr" && loses && reasons.find("sealed without") != std::string::npos;
   CHECK((moves == 1 || (moves == 2 && began_later) ||
-         (moves == 2 && claimed && first == reasons.rfind("fail-over"))));
+         (moves == 2 && (claimed || lagged) && first == reasons.rfind("fail-over"))));
 }
 
 TEST_CASE("Detector: full links cost at most one failover in a minute") {
