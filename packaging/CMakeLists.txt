@@ -28,6 +28,7 @@ add_custom_target(manuals ALL DEPENDS ${pages} ${completion})
 add_dependencies(installable ${programs} manuals)
 
 install(TARGETS ${programs} RUNTIME COMPONENT programs)
+install(TARGETS vlog_drivers LIBRARY DESTINATION ${CMAKE_INSTALL_BINDIR}/../lib COMPONENT programs)
 install(FILES ${completion} DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions
         RENAME vlog COMPONENT programs)
 

@@ -28,7 +28,7 @@ License: Apache-2.0
 Requires-Python: >=3.10
 Classifier: Typing :: Typed
 """.encode()
-BINARIES = ("lib/libvlog.so.0", "bin/vlog", "bin/vlogd")
+BINARIES = ("lib/libvlog.so.0", "lib/vlog-drivers.so", "bin/vlog", "bin/vlogd")
 # The programs stay inside the package, because pip decides how far its scripts are from the libraries.
 LAUNCHER = """\
 #!python

@@ -1,6 +1,9 @@
 # What the metastore and the loglet on etcd or ZooKeeper need of them: see engine.h.
 vlog_library(engine SOURCES engine.cc key_watch.cc root.cc DEPS vlog_env)
 
+# The messages are an object of their own, so that a program can use them without gRPC.
+set_source_files_properties(${PROJECT_BINARY_DIR}/proto/vlog/engine/etcd/etcd.pb.cc
+                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # Each driver is built only where its client library is installed.
 vlog_library(etcd SOURCES etcd/etcd_engine.cc etcd/grpc_client.cc PROTOS etcd/etcd.proto
              DEPS vlog_engine vlog_env_real VirtualLogDeps::grpc absl::synchronization)

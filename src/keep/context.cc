@@ -66,6 +66,8 @@ StatusOr<Archiver*> Context::archiver() {
   }
   if (archiver_ == nullptr) {
     archiver_ = options.driver(env, options.stores);
+    if (archiver_ == nullptr)
+      return absl::InvalidArgumentError("this program cannot load its driver for archives");
     archiver_->SetWriter(absl::StrFormat("%016x", options.identity()));
   }
   return archiver_.get();

@@ -18,3 +18,17 @@ vlog_extensible_program(vlog VlogMain
           bench/one_run.cc bench/run_files.cc serve/command.cc serve/flags.cc
   DEPS vlog_archive vlog_backup vlog_bench_engine vlog_console_core vlog_embedded vlog_engines vlog_gateway vlog_report
        vlog_stop_signals)
+
+# The program loads its drivers on demand; see drivers/table.h. It exports its symbols, so that the
+# module shares its state. Programs that link VirtualLog::vlog_main contain the drivers.
+add_library(vlog_drivers MODULE drivers/module.cc)
+target_include_directories(vlog_drivers PRIVATE ${PROJECT_SOURCE_DIR}/tools)
+target_compile_definitions(vlog_drivers PRIVATE VLOG_VERSION="${PROJECT_VERSION}")
+target_link_libraries(vlog_drivers PRIVATE vlog_archive vlog_engines)
+vlog_compile(vlog_drivers)
+set_target_properties(vlog_drivers PROPERTIES PREFIX "" OUTPUT_NAME vlog-drivers
+                      LIBRARY_OUTPUT_DIRECTORY $<TARGET_FILE_DIR:vlog>/../lib)
+target_sources(vlog PRIVATE drivers/on_demand.cc)
+target_link_libraries(vlog PRIVATE ${CMAKE_DL_LIBS})
+target_link_options(vlog PRIVATE LINKER:--as-needed LINKER:--export-dynamic)
+add_dependencies(vlog vlog_drivers)

@@ -269,7 +269,7 @@ class EtcdEngine final : public Engine {
 
   // etcd checks the token and the permissions before it does anything, so a request that they stop
   // is sent once more after a new login.
-  Task<Status> Send(const char* method, std::string request, google::protobuf::Message* reply) {
+  Task<Status> Send(const char* method, std::string request, google::protobuf::MessageLite* reply) {
     for (bool again = !location().user.empty();; again = false) {
       Status login;
       if (needs_login_) login = co_await LogIn();
@@ -286,7 +286,8 @@ class EtcdEngine final : public Engine {
   }
 
   // For requests that may be repeated whatever became of them.
-  Task<Status> Repeat(const char* method, std::string request, google::protobuf::Message* reply) {
+  Task<Status> Repeat(const char* method, std::string request,
+                      google::protobuf::MessageLite* reply) {
     Instant deadline = scheduler_.Now() + location().patience();
     for (env::Retry retry(env_);;) {
       Status sent = co_await Send(method, request, reply);
