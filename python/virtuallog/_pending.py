@@ -67,6 +67,18 @@ class Session:
         self.check_may_wait()
         return self.begin(convert, name, *arguments)._finish()
 
+    def call_often(self, convert: Callable[[_ffi.Result], T], name: str, *arguments: object) -> T:
+        """As call(), but cheaper for an operation that has ended at once. It is not for the main thread."""
+        self.check_may_wait()
+        op = getattr(self.lib, "vlog_" + name)(*arguments)
+        result = ctypes.POINTER(_ffi.Result)()
+        if self.lib.vlog_wait(op, 0, ctypes.byref(result), None) != 0:
+            return Pending(self, op, convert, name)._finish()
+        try:
+            return convert(result.contents)
+        finally:
+            self.lib.vlog_op_free(op)
+
     def end_handler(self, owner: object) -> None:
         """The last handler of a thread completes the close() that was called on that thread."""
         thread = self.handling.pop(owner, 0)

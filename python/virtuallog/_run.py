@@ -155,8 +155,8 @@ class Run:
     def _ask(self, call: int, value: bytes, name: bytes = b"", tries: int = 0, millis: int = 0) -> _Answer:
         self._deadline = math.inf
         try:
-            answer = self._session.call(_answer_of, "worker_call", *self._where, call, name, value,
-                                        len(value), tries, millis)
+            answer = self._session.call_often(_answer_of, "worker_call", *self._where, call, name, value,
+                                              len(value), tries, millis)
         except _errors.Closed:
             answer = _UNWIND, b"", 0
         except _errors.InvalidArgument as error:  # a value beyond the size of any call

@@ -2,9 +2,13 @@
 #include "c/op.h"
 #include "c/vlog_flow.h"
 #include "store/flow_handles.h"
+#include "store/local_replays.h"
 
 struct vlog_flows : vlog::c::OnLoop {};
-struct vlog_worker : vlog::c::OnLoop {};
+struct vlog_worker : vlog::c::OnLoop {
+  std::shared_ptr<vlog::store::LocalReplays> replays =
+      std::make_shared<vlog::store::LocalReplays>();
+};
 
 namespace vlog::c {
 namespace {
@@ -179,13 +183,15 @@ vlog_op* vlog_worker_next(vlog_worker* worker, uint32_t wait_ms) {
     auto make = [=, thread = env::ThisThread()](const blocking::CancelFlag& cancel) {
       return WorkerHandle::Next(loop, id, WaitOf(wait_ms), cancel, thread);
     };
-    auto convert = [loop, id](const flow::Assignment& task) {
+    auto convert = [loop, id, replays = worker->replays](const flow::Assignment& task) {
       Outcome outcome = ToOutcome(Lsn(task.ticket));
       if (task.ticket == 0) return outcome;
       for (const std::string* each : {&task.workflow, &task.id, &task.input}) {
         outcome.records.Add(*each);
       }
-      outcome.undo = [loop, id, ticket = task.ticket] {
+      replays->Begin(task);
+      outcome.undo = [loop, id, replays, ticket = task.ticket] {
+        replays->Forget(ticket);
         if (auto handle = loop->Find<WorkerHandle>(id)) handle->worker->Return(ticket);
       };
       return outcome;
@@ -206,9 +212,12 @@ vlog_op* vlog_worker_call(vlog_worker* worker, uint64_t ticket, int call, const 
     VLOG_RETURN_IF_ERROR(bytes);
     flow::Call asked{static_cast<flow::Call::Op>(call), TextOr(name), *std::move(bytes), tries,
                      ms == 0 && call <= VLOG_STEP_WITH_UNDO ? flow::kDefaultTimeout : FlowTime(ms)};
-    auto make = [loop = worker->loop.get(), id = worker->id, ticket,
+    std::vector<flow::Call> replayed;
+    if (auto answer = worker->replays->Answer(ticket, asked, &replayed))
+      return EndedOp(OutcomeOfAnswer(*std::move(answer)));
+    auto make = [loop = worker->loop.get(), id = worker->id, ticket, replayed = std::move(replayed),
                  asked = std::move(asked)](const auto&) mutable {
-      return WorkerHandle::Ask(loop, id, ticket, std::move(asked));
+      return WorkerHandle::Ask(loop, id, ticket, std::move(replayed), std::move(asked));
     };
     return BeginTask<flow::Answer>(worker->loop, Late::kNever, std::move(make), OutcomeOfAnswer);
   });

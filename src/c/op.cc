@@ -79,9 +79,9 @@ vlog_op* BeginOp(std::shared_ptr<StoreLoop> loop, Op what, Starter start) {
   return op.release();
 }
 
-vlog_op* FailedOp(Status why) {
+vlog_op* EndedOp(StatusOr<Outcome> outcome) {
   auto state = std::make_shared<OpState>();
-  state->Finish(std::move(why));
+  state->Finish(std::move(outcome));
   return NewOp(nullptr, state, /*interrupts=*/false);
 }
 

@@ -89,7 +89,8 @@ vlog_op* BeginOp(std::shared_ptr<StoreLoop> loop, Op op, Starter start);
 // loop.
 vlog_op* NewOp(std::shared_ptr<StoreLoop> loop, const std::shared_ptr<OpState>& state,
                bool interrupts);
-vlog_op* FailedOp(Status why);
+vlog_op* EndedOp(StatusOr<Outcome> outcome);
+inline vlog_op* FailedOp(Status why) { return EndedOp(std::move(why)); }
 
 // Runs the task that `make(cancel)` returns, whose value `convert` turns into the outcome.
 template <typename T, typename Make, typename Convert>
@@ -171,7 +172,7 @@ struct vlog_store {
 };
 
 struct vlog_op {
-  std::shared_ptr<vlog::blocking::StoreLoop> loop;  // null if it failed before it began
+  std::shared_ptr<vlog::blocking::StoreLoop> loop;  // null if it ended without the loop
   std::shared_ptr<vlog::c::OpState> state;
   bool interrupts = false;
   bool seen = false;

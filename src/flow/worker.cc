@@ -52,7 +52,9 @@ Task<StatusOr<Assignment>> Worker::Next(Wait wait) {
         auto execution = std::make_shared<Execution>(Execution{id, Replay(epoch)});
         Watch(epoch, *(executions_[epoch] = std::move(execution)));
         const RunState& run = *client_->machine().Find(id);
-        co_return Assignment{epoch, run.workflow, id, run.input};
+        Assignment task{epoch, run.workflow, id, run.input};
+        if (!run.journal.empty()) task.run = std::make_shared<RunState>(run);
+        co_return task;
       }
     }
     Status waited = co_await client_->WaitFor(&client_->assigned(), wait);
@@ -67,6 +69,10 @@ void Worker::Return(uint64_t ticket) {
 }
 
 Task<Answer> Worker::Ask(uint64_t ticket, Call call) {
+  return AskAfter(ticket, std::vector<Call>(), std::move(call));
+}
+
+Task<Answer> Worker::AskAfter(uint64_t ticket, std::vector<Call> replayed, Call call) {
   std::shared_ptr<Worker> self = shared_from_this();
   // Threads that share a run take turns, and the replay parks it if their steps overlap.
   while (executions_.contains(ticket) && executions_.at(ticket)->asking) {
@@ -78,14 +84,16 @@ Task<Answer> Worker::Ask(uint64_t ticket, Call call) {
   Replay& replay = execution->replay;
   execution->asking = true;
   scheduler_.CancelTimer(std::exchange(execution->watchdog, 0));
-  for (;;) {
+  for (size_t next = 0;;) {
     const RunState* run = nullptr;
     if (!closed_ && error_.ok()) run = client_->machine().Find(execution->id);
-    Replay::Decision decision = replay.Decide(call, run, stopping_);
+    const bool last = next == replayed.size();
+    Replay::Decision decision = replay.Decide(last ? call : replayed[next], run, stopping_);
     if (Advance* command = std::get_if<Advance>(&decision)) {
       co_await Report(self, std::move(*command));
       continue;
     }
+    if (next++ < replayed.size()) continue;
     Answer answer = std::get<Answer>(std::move(decision));
     execution->asking = false;
     answered_.NotifyAll();

@@ -19,6 +19,7 @@ struct Assignment {
   std::string workflow;
   std::string id;
   std::string input;
+  std::shared_ptr<const RunState> run = nullptr;  // a copy, if its journal has entries
 };
 
 // Thread rule: the Env's executor. It lives until it is closed, or its client is.
@@ -37,6 +38,8 @@ class Worker : public std::enable_shared_from_this<Worker> {
   // See replay.h. It waits for as long as the log is unavailable. Whatever goes wrong, it answers
   // kUnwind, and Next() has the error.
   Task<Answer> Ask(uint64_t ticket, Call call);
+  // The same after `replayed`, which the caller has answered itself from Assignment::run.
+  Task<Answer> AskAfter(uint64_t ticket, std::vector<Call> replayed, Call call);
 
   // No more steps begin, and Next() returns no more runs.
   void Stop();

@@ -59,10 +59,10 @@ Task<StatusOr<flow::Assignment>> WorkerHandle::Next(StoreLoop* loop, HandleId id
 }
 
 Task<StatusOr<flow::Answer>> WorkerHandle::Ask(StoreLoop* loop, HandleId id, uint64_t ticket,
-                                               flow::Call call) {
+                                               std::vector<flow::Call> replayed, flow::Call call) {
   std::shared_ptr<WorkerHandle> handle = loop->Find<WorkerHandle>(id);
   if (handle == nullptr) co_return flow::Answer();
-  co_return co_await handle->worker->Ask(ticket, std::move(call));
+  co_return co_await handle->worker->AskAfter(ticket, std::move(replayed), std::move(call));
 }
 
 Task<Status> WorkerHandle::Stop(StoreLoop* loop, HandleId id) {

@@ -52,7 +52,8 @@ struct WorkerHandle final : blocking::Handle {
                                                Duration wait, blocking::CancelFlag cancel,
                                                uint64_t thread);
   static Task<StatusOr<flow::Answer>> Ask(blocking::StoreLoop* loop, blocking::HandleId id,
-                                          uint64_t ticket, flow::Call call);
+                                          uint64_t ticket, std::vector<flow::Call> replayed,
+                                          flow::Call call);
   static Task<Status> Stop(blocking::StoreLoop* loop, blocking::HandleId id);
 
   void Stop() override { worker->Stop(); }

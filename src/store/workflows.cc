@@ -7,6 +7,7 @@
 #include "smr/catch_all.h"
 #include "store/flow_handles.h"
 #include "store/handles.h"
+#include "store/local_replays.h"
 
 namespace vlog {
 
@@ -79,6 +80,7 @@ class Executor {
       });
       if (absl::IsCancelled(next.status())) return absl::OkStatus();
       if (!next.ok() || next->ticket == 0) return next.status();
+      replays_.Begin(*next);
       Execute(functions.at(next->workflow), *next);
     }
   }
@@ -87,7 +89,12 @@ class Executor {
   using Late = blocking::StoreLoop::Late;
 
   Answer Ask(uint64_t ticket, Call call) {
-    auto ask = [&] { return store::WorkerHandle::Ask(&loop_, worker_, ticket, std::move(call)); };
+    std::vector<Call> replayed;
+    if (auto answer = replays_.Answer(ticket, call, &replayed)) return *std::move(answer);
+    auto ask = [&] {
+      return store::WorkerHandle::Ask(&loop_, worker_, ticket, std::move(replayed),
+                                      std::move(call));
+    };
     return loop_.Run<StatusOr<Answer>>(Late::kNever, ask).value_or(Answer());
   }
 
@@ -113,6 +120,7 @@ class Executor {
 
   blocking::StoreLoop& loop_;
   const blocking::HandleId worker_;
+  store::LocalReplays replays_;
 };
 
 }  // namespace flow

@@ -5,6 +5,7 @@
 
 #include "embedded/open_store.h"
 #include "env/real/temp_directory.h"
+#include "store/local_replays.h"
 
 namespace vlog::workflows_test {
 namespace {
@@ -15,6 +16,36 @@ using Text = StatusOr<std::string>;
 TEST_CASE("Workflows: a time that nanoseconds cannot hold is forever") {
   CHECK(flow::Run::Span(std::chrono::hours::max()).value == Duration::max());
   CHECK(flow::Run::Span(std::chrono::hours(2)).value == std::chrono::hours(2));
+}
+
+TEST_CASE("Workflows: a thread replays what is journaled, and leaves all else to its worker") {
+  using Op = flow::Call::Op;
+  auto run = std::make_shared<flow::RunState>();
+  run->status = flow::RunStatus::kRunning;
+  run->epoch = 7;
+  run->journal = {{flow::EntryKind::kStep, "charge", "paid"}, {flow::EntryKind::kTimer}};
+  store::LocalReplays replays;
+  replays.Begin({.ticket = 7, .run = run});
+  std::vector<flow::Call> replayed;
+  // A slow machine makes it ask the worker in between, which then gets the call itself.
+  size_t passed = 0;
+  const auto ask = [&](const flow::Call& call) {
+    const std::optional<flow::Answer> answer = replays.Answer(7, call, &replayed);
+    passed += std::exchange(replayed, {}).size() + (answer ? 0 : 1);
+    return answer;
+  };
+  if (const auto answer = ask({Op::kStep, "charge", "", 0, flow::kDefaultTimeout}))
+    CHECK(answer->text == "paid");
+  SECTION("a new step") {
+    ask({Op::kSleep});
+    CHECK(!ask({Op::kStep, "ship", "", 0, flow::kDefaultTimeout}));
+    CHECK(passed == 3);
+  }
+  SECTION("changed code") {
+    CHECK(!ask({Op::kWait, "approval"}));
+    CHECK(passed == 2);
+  }
+  CHECK(run.use_count() == 1);
 }
 
 TEST_CASE("Workflows: steps are retried, timers fire, and an error parks the run until retry") {
