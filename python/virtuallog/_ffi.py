@@ -3,7 +3,7 @@
 import atexit
 import ctypes
 import functools
-import itertools
+import io
 import logging
 import math
 import operator
@@ -237,7 +237,5 @@ def bytes_of(view: Result | Input | Row) -> bytes:
     return bytes((ctypes.c_char * view.size).from_address(view.data))
 
 
-def unpack(result: Result) -> list[bytes]:
-    joined = bytes_of(result)
-    ends = list(itertools.accumulate(result.sizes[:result.count], initial=0))
-    return [joined[begin:end] for begin, end in itertools.pairwise(ends)]
+def unpack(result: Result, most: int = ANYWHERE) -> list[bytes]:
+    return list(map(io.BytesIO(bytes_of(result)).read, result.sizes[:min(result.count, most)]))

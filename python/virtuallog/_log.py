@@ -1,6 +1,7 @@
 """Logs, and writers that fence each other."""
 
 import ctypes
+import functools
 from collections.abc import AsyncIterator, Iterable, Iterator
 from typing import Literal, NamedTuple
 
@@ -11,6 +12,7 @@ from ._pending import Pending, Session, blocking, handle_of, json_of, lsn_of, no
 from ._swap import _Swaps
 
 _READ_BYTES = 1 << 20
+_RECORD_OVERHEAD = 64  # about what a log stores beside each record
 _UNTIL_TAIL = 1
 _START_AT = 2
 
@@ -22,10 +24,10 @@ class Record(NamedTuple):
     data: bytes
 
 
-def _records(result: _ffi.Result) -> list[Record]:
+def _records(result: _ffi.Result, most: int = _ffi.ANYWHERE) -> list[Record]:
     if result.gap:
         raise _errors.Gap(result.lsn, result.next, lost=result.gap == 2)
-    return list(map(Record._make, enumerate(_ffi.unpack(result), result.lsn)))
+    return list(map(Record._make, enumerate(_ffi.unpack(result, most), result.lsn)))
 
 
 def _consumers(result: _ffi.Result) -> list[ConsumerInfo]:
@@ -156,14 +158,17 @@ class Log(_Swaps):
 
     def _iterate(self, start: int | None, end: int, timeout: float | None) -> Iterator[Record]:
         position = 0 if start is None else _ffi.number(start, "start")
+        record_bytes = 1  # too low a guess only costs another call
         while position < end:
             try:
-                self._session.check_may_wait()
-                records = self.read_async(position, timeout=timeout).result()
+                records = self._session.call(functools.partial(_records, most=end - position), "next_many",
+                                             self._handle, position, min(_READ_BYTES, (end - position) * record_bytes),
+                                             _ffi.millis(timeout, "timeout"))
             except _errors.Error as error:
                 position = _resume_at(error, start)
                 continue
-            yield from records[:min(len(records), end - position)]
+            record_bytes = max(record_bytes, len(records[-1].data) + _RECORD_OVERHEAD)
+            yield from records
             start = position = position + len(records)
 
     def trim_async(self, to: int, *, force: bool = False) -> Pending[int]:

@@ -310,7 +310,9 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::Impl::ReadArchive() {
 Task<StatusOr<std::optional<ReadItem>>> Reader::Impl::ReadSegment(
     std::shared_ptr<loglets::Loglet> loglet, Segment segment, Offset limit, bool only_gap) {
   Offset at(next_ - segment.base);
-  StatusOr<loglets::ReadResult> read = co_await ReadLoglet(loglet, at, limit);
+  const bool stops = next_ < expected_end_ && !only_gap;
+  const Offset to = stops ? std::min(limit, Offset(expected_end_ - segment.base)) : limit;
+  StatusOr<loglets::ReadResult> read = co_await ReadLoglet(loglet, at, to);
   if (absl::IsOutOfRange(read.status())) {
     // The hint is taken first, because a later one may come from an eviction that the chain read
     // below does not show.

@@ -70,8 +70,13 @@ class ReadRun {
     co_return absl::OkStatus();
   }
 
-  Task<Status> ReadRange() {
+  void BeginReading() {
     reader_ = log_->NewReader(next_);
+    reader_->set_expected_end(to_);
+  }
+
+  Task<Status> ReadRange() {
+    BeginReading();
     int retries = 0;
     env::Retry retry(log_->env());
     Instant since = shell_.scheduler().Now();
@@ -118,7 +123,7 @@ class ReadRun {
     VLOG_CO_RETURN_IF_ERROR(closed);
     Status opened = co_await Open();
     VLOG_CO_RETURN_IF_ERROR(opened);
-    reader_ = log_->NewReader(next_);
+    BeginReading();
     co_return absl::OkStatus();
   }
 
