@@ -2,6 +2,7 @@
 #ifndef VLOG_KV_SORTED_SET_H_
 #define VLOG_KV_SORTED_SET_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 #include <vector>
@@ -38,20 +39,14 @@ class SortedSet {
   // for some first ranks and false for all others.
   template <typename Before>
   size_t FirstNot(Before before) const {
+    const auto is_before = [&](const Ref& ref) { return before(Show(ref)); };
+    const auto block = std::partition_point(
+        blocks_.begin(), blocks_.end(), [&](const Block& each) { return is_before(each.back()); });
     size_t rank = 0;
-    for (const Block& block : blocks_) {
-      if (before(Show(block.back()))) {
-        rank += block.size();
-        continue;
-      }
-      size_t low = 0, high = block.size() - 1;
-      while (low < high) {
-        size_t middle = (low + high) / 2;
-        before(Show(block[middle])) ? low = middle + 1 : high = middle;
-      }
-      return rank + low;
-    }
-    return rank;
+    for (auto each = blocks_.begin(); each != block; ++each) rank += each->size();
+    if (block == blocks_.end()) return rank;
+    const auto first = std::partition_point(block->begin(), block->end(), is_before);
+    return rank + static_cast<size_t>(first - block->begin());
   }
   // Calls see(Element) for the ranks [first, first + count), the highest first if `reverse`.
   // REQUIRES: first + count <= size(); `see` changes nothing.
