@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_join.h"
+#include "backup/copy_each.h"
 #include "base/crc32c.h"
 #include "client/access.h"
 #include "loglets/local/local_core.h"
@@ -20,8 +21,6 @@ namespace {
 constexpr char kBackupJournal[] = "journal";
 constexpr char kBackupChains[] = "chains";
 constexpr char kBackupLock[] = "LOCK";
-
-bool IsCursor(const std::string& log) { return virtuallog::ParseConsumerLog(log).has_value(); }
 
 SegmentFormat LocalFormat() {
   SegmentFormat format;
@@ -65,78 +64,111 @@ Task<StatusOr<std::unique_ptr<env::DiskLock>>> ClaimEmpty(env::Env* target) {
   co_return co_await disk.Lock(kBackupLock);
 }
 
-Task<StatusOr<CopiedLog>> CopyOne(env::Env* target, storage::Journal* journal,
-                                  const BackupSource* source, std::string name,
-                                  CursorBirths* births) {
-  StatusOr<std::unique_ptr<LogSource>> log = co_await source->open(name);
-  VLOG_CO_RETURN_IF_ERROR(log);
-  SegmentFormat format = LocalFormat();
-  loglets::Policy none;
-  co_return co_await CopyLog(target, journal, std::move(format), name, log->get(), none, births);
-}
+// What the copies of one backup share.
+struct Copying {
+  env::Env* target;
+  storage::Journal* journal;
+  const BackupSource* source;
+  metastore::FileMetastore chains;
+  CursorBirths births = {};
+  std::map<std::string, Status> left_out = {};  // the logs that cannot be read
+};
 
-Task<Status> StoreChain(env::Env* target, std::string name, std::string chain) {
-  // One metastore for all logs would keep a file open for each.
-  metastore::FileMetastore chains(*target, kBackupChains,
-                                  metastore::FileMetastore::Access::kReadWrite);
-  StatusOr<Version> stored = co_await chains.Write(name, std::move(chain), Version());
-  co_return Annotate(stored.status(), "log " + name);
+Task<CopyOutcome> CopyOne(Copying* all, std::string name) {
+  StatusOr<std::unique_ptr<LogSource>> log = co_await all->source->open(name);
+  StatusOr<CopiedLog> copied = log.ok() ? CopiedLog() : StatusOr<CopiedLog>(log.status());
+  if (log.ok()) {
+    SegmentFormat format = LocalFormat();
+    const loglets::Policy none;
+    copied = co_await CopyLog(all->target, all->journal, std::move(format), name, log->get(), none,
+                              &all->births);
+  }
+  log = nullptr;
+  if (all->source->close) co_await all->source->close(name);
+  if (absl::IsNotFound(copied.status())) co_return std::nullopt;
+  if (copied.ok()) {
+    const Status stored = co_await all->chains.Plant(name, std::move(copied->chain));
+    if (!stored.ok()) co_return Annotate(stored, "log " + name);
+    co_return std::move(copied->summary);
+  }
+  const Status why = Annotate(copied.status(), "log " + name);
+  bool goes_on = all->source->list && all->journal->status().ok() &&
+                 (env::IsTransient(why) || absl::IsDataLoss(why));
+  if (goes_on) goes_on = (co_await all->source->list()).ok();
+  if (!goes_on) co_return why;
+  all->left_out[name] = why;
+  co_return std::nullopt;
 }
 
 // `left_out` gets the errors of the logs that cannot be read.
 Task<Status> CopyAll(env::Env* target, storage::Journal* journal, const BackupSource* source,
                      LogProgress tell, Manifest* manifest, Status* left_out) {
-  CursorBirths births;
+  using metastore::FileMetastore;
+  Copying all{target, journal, source,
+              FileMetastore(*target, kBackupChains, FileMetastore::Access::kReadWrite)};
   std::vector<std::string> logs = source->logs;
+  EachCopy copies([&](size_t i) { return CopyOne(&all, logs[i]); },
+                  [&](const SavedLog& saved) { tell(manifest->logs.emplace_back(saved)); },
+                  source->opens_many ? kLogsAtOnce : 1);
   const auto cursors = static_cast<size_t>(std::ranges::count_if(logs, IsCursor));
-  for (size_t next = 0;; ++next) {
-    if (next == cursors && cursors > 0 && source->list) {
-      // Handlers may have created logs while their cursors were copied.
-      StatusOr<std::vector<std::string>> now = co_await source->list();
-      VLOG_CO_RETURN_IF_ERROR(now);
-      logs.resize(cursors);
-      std::ranges::remove_copy_if(*now, std::back_inserter(logs), IsCursor);
-    }
-    if (next == logs.size()) break;
-    const std::string name = logs[next];
-    StatusOr<CopiedLog> copied = co_await CopyOne(target, journal, source, name, &births);
-    if (absl::IsNotFound(copied.status())) continue;
-    if (!copied.ok()) {
-      const Status why = Annotate(copied.status(), "log " + name);
-      bool goes_on = source->list && journal->status().ok() &&
-                     (env::IsTransient(why) || absl::IsDataLoss(why));
-      if (goes_on) goes_on = (co_await source->list()).ok();
-      if (!goes_on) co_return why;
-      *left_out =
-          left_out->ok() ? why : Status(left_out->code(), Message(*left_out) + "; " + Message(why));
-      continue;
-    }
-    Status stored = co_await StoreChain(target, name, copied->chain);
-    VLOG_CO_RETURN_IF_ERROR(stored);
-    tell(copied->summary);
-    manifest->logs.push_back(std::move(copied->summary));
+  Status copied = co_await copies.RunTo(&target->scheduler(), cursors);
+  VLOG_CO_RETURN_IF_ERROR(copied);
+  if (cursors > 0 && source->list) {
+    // Handlers may have created logs while their cursors were copied.
+    StatusOr<std::vector<std::string>> now = co_await source->list();
+    VLOG_CO_RETURN_IF_ERROR(now);
+    logs.resize(cursors);
+    std::ranges::remove_copy_if(*now, std::back_inserter(logs), IsCursor);
   }
-  for (const auto& grave : births.Graves(*target, manifest->logs)) {
-    Status stored = co_await StoreChain(target, grave.first, grave.second);
-    VLOG_CO_RETURN_IF_ERROR(stored);
+  copied = co_await copies.RunTo(&target->scheduler(), logs.size());
+  VLOG_CO_RETURN_IF_ERROR(copied);
+  for (const auto& [name, why] : all.left_out) {
+    *left_out =
+        left_out->ok() ? why : Status(left_out->code(), Message(*left_out) + "; " + Message(why));
   }
-  co_return manifest->logs.empty() ? *left_out : absl::OkStatus();
+  if (manifest->logs.empty() && !left_out->ok()) co_return *left_out;
+  for (const auto& grave : all.births.Graves(*target, manifest->logs)) {
+    const Status stored = co_await all.chains.Plant(grave.first, grave.second);
+    if (!stored.ok()) co_return Annotate(stored, "log " + grave.first);
+  }
+  co_return co_await target->disk().SyncDirectory(kBackupChains);
 }
 
-Task<StatusOr<std::unique_ptr<LogSource>>> ReadOpened(Task<StatusOr<virtuallog::SharedLog*>> open) {
-  StatusOr<virtuallog::SharedLog*> log = co_await std::move(open);
-  VLOG_CO_RETURN_IF_ERROR(log);
-  co_return ReadLiveLog(*log);
-}
+// An open log watches its chain, so each is closed after its copy.
+class LiveLogs {
+ public:
+  using Owned = std::unique_ptr<virtuallog::SharedLog>;
+  using Opener = std::function<Task<StatusOr<Owned>>(std::string name, bool create)>;
+  explicit LiveLogs(Opener open) : open_(std::move(open)) {}
 
-Task<Status> WriteChosen(env::Env* target, BackupSource source, std::string only,
-                         LogProgress tell) {
-  if (!only.empty()) {
-    StatusOr<std::unique_ptr<LogSource>> log = co_await source.open(only);
+  Task<StatusOr<std::unique_ptr<LogSource>>> Open(std::string name) {
+    StatusOr<Owned> log = co_await open_(name, false);
     VLOG_CO_RETURN_IF_ERROR(log);
+    co_return ReadLiveLog((logs_[name] = *std::move(log)).get());
+  }
+  Task<void> Close(std::string name) {
+    const auto log = logs_.extract(name);
+    if (!log.empty()) co_await log.mapped()->Close();
+  }
+
+ private:
+  const Opener open_;
+  std::map<std::string, Owned> logs_;
+};
+
+Task<Status> WriteChosen(env::Env* target, BackupSource source, LiveLogs::Opener open,
+                         std::string only, LogProgress tell) {
+  LiveLogs logs(std::move(open));
+  source.open = std::bind_front(&LiveLogs::Open, &logs);
+  source.close = std::bind_front(&LiveLogs::Close, &logs);
+  if (!only.empty()) {
+    const Status exists = (co_await logs.Open(only)).status();
+    co_await logs.Close(only);
+    VLOG_CO_RETURN_IF_ERROR(exists);
     source.logs.assign(1, only);
     source.list = nullptr;
   }
+  source.opens_many = true;
   co_return co_await WriteBackup(target, std::move(source), std::move(tell));
 }
 
@@ -187,10 +219,8 @@ Task<Status> BackUpCluster(env::Env* target, client::Cluster* cluster, std::stri
     source.access = directory->access;
   }
   source.list = [cluster] { return cluster->metastore().List(); };
-  source.open = [cluster](std::string name) {
-    return ReadOpened(cluster->OpenLog(std::move(name)));
-  };
-  co_return co_await WriteChosen(target, std::move(source), std::move(only), std::move(tell));
+  const LiveLogs::Opener open = std::bind_front(&client::Cluster::OpenOwnedLog, cluster);
+  co_return co_await WriteChosen(target, std::move(source), open, std::move(only), std::move(tell));
 }
 
 Task<Status> BackUpDirectory(env::Env* target, embedded::Directory* directory, std::string only,
@@ -200,10 +230,8 @@ Task<Status> BackUpDirectory(env::Env* target, embedded::Directory* directory, s
   BackupSource source;
   source.logs = *std::move(logs);
   source.list = [directory] { return directory->Logs(); };
-  source.open = [directory](std::string name) {
-    return ReadOpened(directory->OpenLog(std::move(name), /*create=*/false));
-  };
-  co_return co_await WriteChosen(target, std::move(source), std::move(only), std::move(tell));
+  const LiveLogs::Opener open = std::bind_front(&embedded::Directory::OpenOwnedLog, directory);
+  co_return co_await WriteChosen(target, std::move(source), open, std::move(only), std::move(tell));
 }
 
 Task<Status> CheckMayBackUp(client::Cluster* cluster) {
@@ -218,6 +246,8 @@ Task<Status> CheckMayBackUp(client::Cluster* cluster) {
       client::CheckOwnRight(*cluster, directory->access, rpc::Right::kRead, rpc::kAllLogs, what));
   co_return may;
 }
+
+bool IsCursor(const std::string& log) { return virtuallog::ParseConsumerLog(log).has_value(); }
 
 void PutCursorsFirst(std::vector<std::string>* logs) {
   std::stable_partition(logs->begin(), logs->end(), IsCursor);

@@ -23,9 +23,12 @@ struct BackupSource {
   std::vector<std::string> logs;
   // kNotFound from this or from the log: it was deleted meanwhile, and is left out.
   std::function<Task<StatusOr<std::unique_ptr<LogSource>>>(std::string name)> open;
+  // Awaited after each open(), once its result is destroyed. May be null.
+  std::function<Task<void>(std::string name)> close;
   // The logs as they are now. If it is null or fails, the failure of one log ends the backup.
   std::function<Task<StatusOr<std::vector<std::string>>>()> list;
   bool cursors_may_lead = false;  // see Manifest
+  bool opens_many = false;        // several logs may be open at a time
 };
 
 // All functions write to the root of `target`, which runs on the caller's executor.
@@ -43,6 +46,7 @@ Task<Status> BackUpDirectory(env::Env* target, embedded::Directory* directory, s
 
 // kPermissionDenied for a client without the permission `operate`.
 Task<Status> CheckMayBackUp(client::Cluster* cluster);
+bool IsCursor(const std::string& log);
 // The order of a backup. A cursor that was ahead of its restored log would skip the next records.
 void PutCursorsFirst(std::vector<std::string>* logs);
 

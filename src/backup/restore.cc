@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "backup/copy_each.h"
 #include "loglets/sequencer/log_server_state_core.h"
 #include "loglets/sequencer/sequencer_kind.h"
 #include "metastore/paxos/acceptor_server.h"
@@ -11,7 +12,6 @@
 #include "server/kinds.h"
 #include "server/node.h"
 #include "storage/state_file.h"
-#include "virtuallog/consumer_log.h"
 #include "virtuallog/restore_steps.h"
 #include "virtuallog/restored_quorum.h"
 
@@ -47,6 +47,8 @@ SegmentFormat NodeFormat(Replica self, const std::string& kind) {
   };
   return format;
 }
+
+bool OfCursor(const SavedLog& log) { return IsCursor(log.name); }
 
 class Restorer {
  public:
@@ -89,11 +91,13 @@ class Restorer {
     directory.default_acceptors = {self_};
     // A backup of a directory had no permissions, whatever list its manifest has.
     if (manifest_.cluster != ClusterId()) directory.access = manifest_.access;
-    for (const SavedLog& saved : manifest_.logs) {
-      written = co_await WriteLog(saved);
-      if (!written.ok()) co_return Annotate(written, "log " + saved.name);
-      directory.logs[saved.name] = {Version(), {self_}};
-    }
+    const std::vector<SavedLog>& logs = manifest_.logs;
+    EachCopy copies([&](size_t i) { return WriteLog(logs[i]); }, tell_);
+    const auto cursors = static_cast<size_t>(std::ranges::count_if(logs, OfCursor));
+    written = co_await copies.RunTo(&target_->scheduler(), cursors);
+    if (written.ok()) written = co_await copies.RunTo(&target_->scheduler(), logs.size());
+    VLOG_CO_RETURN_IF_ERROR(written);
+    for (const SavedLog& saved : logs) directory.logs[saved.name] = {Version(), {self_}};
     for (const auto& grave : births_.Graves(*target_, manifest_.logs)) {
       written = co_await Decide(grave.first, grave.second);
       VLOG_CO_RETURN_IF_ERROR(written);
@@ -102,10 +106,18 @@ class Restorer {
     co_return co_await Decide(metastore::kDirectoryLog, metastore::EncodeDirectory(directory));
   }
 
-  Task<Status> WriteLog(SavedLog saved) {
-    StatusOr<virtuallog::SharedLog*> log = co_await backup_->OpenLog(saved.name, /*create=*/false);
-    VLOG_CO_RETURN_IF_ERROR(log);
-    std::unique_ptr<LogSource> source = ReadLiveLog(*log, saved.records.end);
+  Task<CopyOutcome> WriteLog(SavedLog saved) {
+    // An open log polls its chain.
+    const auto log = co_await backup_->OpenOwnedLog(saved.name, /*create=*/false);
+    if (!log.ok()) co_return Annotate(log.status(), "log " + saved.name);
+    CopyOutcome written = co_await WriteRecordsAndChain(log->get(), saved);
+    co_await (*log)->Close();
+    if (!written.ok()) co_return Annotate(written.status(), "log " + saved.name);
+    co_return written;
+  }
+
+  Task<CopyOutcome> WriteRecordsAndChain(virtuallog::SharedLog* log, SavedLog saved) {
+    std::unique_ptr<LogSource> source = ReadLiveLog(log, saved.records.end);
     SegmentFormat format = NodeFormat(self_, saved.policy.kind);
     format.stops_cursor = manifest_.cursors_may_lead;
     const loglets::Needs alone{.some_of = {{self_.node, Incarnation(), self_.disk}}, .least = 1};
@@ -120,7 +132,6 @@ class Restorer {
           "still "
           "be read");
     }
-    tell_(copied->summary);
     virtuallog::Keeping keeping;
     keeping.retention = saved.retention;
     if (keeping.retention.any()) keeping.keeper = self_.node;
@@ -129,7 +140,9 @@ class Restorer {
     VLOG_CO_RETURN_IF_ERROR(chain);
     if (virtuallog::AwaitedQuorum(chain->last().made, alone) > 0) steps_.waiting.insert(saved.name);
     if (copied->stopped_cursor) steps_.cursors[saved.name] = *copied->stopped_cursor;
-    co_return co_await Decide(saved.name, chain->Encode());
+    const Status decided = co_await Decide(saved.name, chain->Encode());
+    VLOG_CO_RETURN_IF_ERROR(decided);
+    co_return std::move(copied->summary);
   }
 
   // Makes `value` the first version of a register.
@@ -175,9 +188,7 @@ Task<StatusOr<server::NodeIdentity>> Restore(env::Env* target, std::shared_ptr<e
   auto lacks = co_await storage::StateFile::Open(*backup, kIncompleteFile, env::OpenMode::kRead);
   if (lacks.ok()) backup->Warn("this backup is INCOMPLETE, because it lacks " + (*lacks)->value());
   manifest->cursors_may_lead = manifest->cursors_may_lead || lacks.ok();
-  std::stable_partition(manifest->logs.begin(), manifest->logs.end(), [](const SavedLog& log) {
-    return virtuallog::ParseConsumerLog(log.name).has_value();
-  });
+  std::ranges::stable_partition(manifest->logs, OfCursor);
   embedded::DirectoryOptions options;
   options.access = embedded::DirectoryOptions::Access::kRead;
   auto directory = co_await embedded::Directory::OpenOn(std::move(backup), options);

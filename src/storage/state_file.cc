@@ -96,6 +96,15 @@ Task<StatusOr<std::unique_ptr<StateFile>>> StateFile::Create(env::Env& env, std:
   co_return co_await Open(env, name, env::OpenMode::kReadWrite);
 }
 
+Task<Status> StateFile::Plant(env::Env* env, std::string name, std::string value) {
+  const StatusOr<std::shared_ptr<env::File>> file =
+      co_await env->disk().Open(std::move(name), env::OpenMode::kCreate);
+  VLOG_CO_RETURN_IF_ERROR(file);
+  const std::string slot = EncodeSlot(1, value);
+  BytesList data(1, Bytes(WholeFile(SlotBytesFor(value.size()), slot, slot)));
+  co_return co_await (*file)->Write(0, std::move(data), env::Durability::kSynced);
+}
+
 Task<StatusOr<std::unique_ptr<StateFile>>> StateFile::Open(env::Env& env, std::string name,
                                                            env::OpenMode mode) {
   StatusOr<std::shared_ptr<env::File>> file = co_await env.disk().Open(name, mode);

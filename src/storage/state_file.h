@@ -23,6 +23,9 @@ class StateFile {
   // there; kResourceExhausted and others: not created.
   static Task<StatusOr<std::unique_ptr<StateFile>>> Create(env::Env& env, std::string name,
                                                            std::string value);
+  // The same for a folder that nobody uses before the caller has synced it, which saves a sync for
+  // each file. A crash before that may leave the file torn.
+  static Task<Status> Plant(env::Env* env, std::string name, std::string value);
   // kNotFound; kDataLoss if neither copy is intact.
   static Task<StatusOr<std::unique_ptr<StateFile>>> Open(env::Env& env, std::string name,
                                                          env::OpenMode mode);

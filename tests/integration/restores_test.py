@@ -67,6 +67,17 @@ class Restores(archive_test.Rig):
         server, kv = self.kv()
         self.assertEqual([kv.ask("GET", f"key{n}") for n in range(300)], [f"value{n}" for n in range(300)])
 
+    def test_a_recovery_joins_each_log_with_its_own_table(self):
+        self.cluster_with(self.store())
+        for name in "abc":
+            self.vlog("--log", name, "append", "of " + name)
+        self.vlog("backup", "--store", "cold")
+        self.kill_all()
+        self.run_program(fixture.VLOGD, "--config", self.path("nodes.toml"), "--recover", "whole",
+                         *(node.directory for node in self.nodes))
+        for name in "abc":
+            self.assertIn("of " + name, self.vlog("--dir", "whole", "--log", name, "read", VLOG_CLUSTER=""))
+
     def test_an_emptied_store_fails_the_checks_until_a_repair(self):
         self.cluster_with(self.store())
         table = self.back_up((), "a record")

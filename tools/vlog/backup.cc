@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "backup/copy_each.h"
 #include "commands.h"
 #include "env/real/real_env.h"
 #include "exit_code.h"
@@ -97,6 +98,16 @@ Task<StatusOr<backup::SavedLog>> ArchiveOne(virtuallog::LogStore* logs, std::str
   co_return saved;
 }
 
+// An error sets the exit status, and the other logs go on.
+Task<backup::CopyOutcome> ArchiveOrTell(virtuallog::LogStore* logs, std::string name,
+                                        std::string store, bool must_exist, int* code) {
+  StatusOr<backup::SavedLog> saved = co_await ArchiveOne(logs, name, std::move(store));
+  if (saved.ok()) co_return *std::move(saved);
+  if (must_exist || !absl::IsNotFound(saved.status()))
+    *code = FailInStore(Annotate(saved.status(), "log " + name));
+  co_return std::nullopt;
+}
+
 Task<int> BackUpToStore(Shell* shell, std::string store) {
   StatusOr<virtuallog::LogStore*> logs = co_await shell->OpenStore(Shell::Access::kWrite);
   if (!logs.ok()) co_return Fail(logs.status());
@@ -109,13 +120,18 @@ Task<int> BackUpToStore(Shell* shell, std::string store) {
   if (only) names->assign(1, shell->arguments().log);
   backup::PutCursorsFirst(&*names);
   int code = kDone;
-  for (const std::string& name : *names) {
-    StatusOr<backup::SavedLog> saved = co_await ArchiveOne(*logs, name, store);
-    if (saved.ok()) PrintSaved(*shell, *saved);
-    if (saved.ok() && !saved->missing.empty() && code == kDone) code = kDamage;
-    if (saved.ok() || (absl::IsNotFound(saved.status()) && !only)) continue;
-    code = FailInStore(Annotate(saved.status(), "log " + name));
-  }
+  // The nodes do the work, and each archives only a few logs at a time.
+  constexpr size_t kArchivesAtOnce = 8;
+  backup::EachCopy copies(
+      [&](size_t i) { return ArchiveOrTell(*logs, (*names)[i], store, only, &code); },
+      [&](const backup::SavedLog& saved) {
+        PrintSaved(*shell, saved);
+        if (!saved.missing.empty() && code == kDone) code = kDamage;
+      },
+      kArchivesAtOnce);
+  const auto cursors = static_cast<size_t>(std::ranges::count_if(*names, backup::IsCursor));
+  for (const size_t end : {cursors, names->size()})
+    (void)co_await copies.RunTo(&shell->scheduler(), end);
   co_return code;
 }
 

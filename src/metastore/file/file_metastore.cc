@@ -120,6 +120,12 @@ Task<StatusOr<Version>> FileMetastore::WriteLocked(std::string log, std::string 
   co_return absl::UnknownError("the chain may or may not be written: " + Message(written));
 }
 
+Task<Status> FileMetastore::Plant(std::string log, std::string value) {
+  const Status name = CheckLogName(log);
+  VLOG_CO_RETURN_IF_ERROR(name);
+  co_return co_await storage::StateFile::Plant(&env_, FileName(log), Encode(Version(1), value));
+}
+
 Task<StatusOr<Version>> FileMetastore::AwaitChange(std::string log, Version known,
                                                    Instant deadline) {
   uint64_t ends = ends_[log];

@@ -27,6 +27,8 @@ class FileMetastore final : public Metastore {
   void EndWaits(const std::string& log) override;
   Task<StatusOr<std::vector<std::string>>> List() override;
   void DropCacheOf(const std::string& log);  // for a log that this process no longer uses
+  // Writes the first version of a new log, as storage::StateFile::Plant() does.
+  Task<Status> Plant(std::string log, std::string value);
 
  private:
   struct Register {
