@@ -64,6 +64,7 @@ struct ActRequest {
   bool only_plan = false;
   uint32_t fewest_replicas = 0;  // rehome: as virtuallog::RehomeOrder
   bool grow = false;             // the same
+  bool small = false;            // the same
   bool keep_silent = false;      // rehome: does not replace nodes that are silent
   std::vector<Replica> acceptors;
   metastore::MemberChange members;

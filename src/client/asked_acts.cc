@@ -130,6 +130,7 @@ Task<StatusOr<virtuallog::RehomeReport>> AskedActs::Rehome(std::string log,
   call.request.reason = std::move(order.reason);
   call.request.fewest_replicas = order.fewest_replicas;
   call.request.grow = order.grow;
+  call.request.small = order.small;
   call.request.keep_silent = !order.replace_silent;
   call.request.only_plan = order.only_plan;
   if (!order.only_plan) call.request.condition = order.condition;

@@ -115,9 +115,11 @@ Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> Cluster::OpenOwnedLog(std
                                      std::move(options));
 }
 
-Task<StatusOr<std::vector<std::string>>> Cluster::Logs() {
-  VLOG_CO_CANCELLABLE(DetachRead(*this, Logs()));
-  co_return co_await virtuallog::ListLogs(*env_, *metastore_);
+Task<StatusOr<std::vector<std::string>>> Cluster::Logs() { return LogsNamed(nullptr); }
+
+Task<StatusOr<std::vector<std::string>>> Cluster::LogsNamed(virtuallog::NameFilter wanted) {
+  VLOG_CO_CANCELLABLE(DetachRead(*this, LogsNamed(std::move(wanted))));
+  co_return co_await virtuallog::ListLogs(*env_, *metastore_, std::move(wanted));
 }
 
 Task<Status> Cluster::DeleteLog(std::string name, virtuallog::DeleteOrder order) {

@@ -71,6 +71,11 @@ size_t TellCorruptOpenSegments(const ClusterView& view, const Progress& tell) {
   return count;
 }
 
+// The size is 0 if no replica has told it.
+bool IsSmall(const Misplaced& each) {
+  return each.bytes == 0 ? each.base == each.end : each.bytes <= loglets::kSmallMoveBytes;
+}
+
 // The moves of one command that may still take effect, by log and segment. A later move of the same
 // segment settles one by writing the chain.
 using MovesInDoubt = std::map<std::pair<std::string, SegmentIndex>, Status>;
@@ -84,6 +89,7 @@ Task<StatusOr<virtuallog::RehomeReport>> Move(Cluster& cluster, Misplaced each,
   order.reason = "vlog rehome";
   order.only_plan = options.dry_run;
   order.grow = true;
+  order.small = IsSmall(each);
   order.condition.gate = options.gate;
   order.fewest_replicas =
       static_cast<uint32_t>(virtuallog::FewestReplicas(each.policy, options.allow_fewer_copies));
@@ -199,9 +205,20 @@ Task<StatusOr<RehomeResult>> RehomeOnce(Cluster& cluster, RehomeOptions options,
                   tell_stay, result,  std::make_shared<MoveMeter>(cluster, bytes, options.progress),
                   doubts};
   if (!options.dry_run) batch.meter->Tick();
-  async::IndexedWork move = [&](size_t i) { return MoveAndTell(&batch, misplaced[i]); };
+  // Many small segments go first, and together. A few keep their order.
+  size_t first = 0;
+  const auto small = static_cast<size_t>(std::ranges::count_if(misplaced, IsSmall));
+  const async::IndexedWork move = [&](size_t i) {
+    return MoveAndTell(&batch, misplaced[first + i]);
+  };
+  async::Scheduler* const scheduler = &cluster.env().scheduler();
+  if (small > loglets::kSmallMovesAtOnce && !options.dry_run) {
+    std::ranges::stable_partition(misplaced, IsSmall);
+    co_await async::ForEach(scheduler, small, loglets::kSmallMovesAtOnce, move);
+    first = small;
+  }
   const size_t width = options.dry_run ? 1 : loglets::kMovesAtOnce;
-  co_await async::ForEach(&cluster.env().scheduler(), misplaced.size(), width, std::move(move));
+  co_await async::ForEach(scheduler, misplaced.size() - first, width, move);
   batch.meter = nullptr;
   if (batch.unchanged.empty()) co_return result;
   // Either nothing can be done, or a monitor was quicker.

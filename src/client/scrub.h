@@ -20,6 +20,9 @@ struct NodeScrub {
 };
 using ScrubProgress = std::map<NodeId, NodeScrub>;
 
+// Bytes a second for a pass that an operator waits for.
+inline constexpr uint64_t kAwaitedScrubRate = 256 << 20;
+
 // Returns when each node has finished a pass that began after the call, has refused, or has been
 // stuck or silent for too long. `rate`: bytes a second on each node; 0: as they are configured.
 // `tell` is called after every answer. No `nodes`: all. The cluster outlives the task.

@@ -23,7 +23,7 @@ bool Quorums::valid() const {
   return write >= 1 && write <= n && read >= 1 && read <= n && Intersect(n, write, read);
 }
 
-std::optional<uint64_t> HighestReachedBy(std::vector<uint64_t> values, size_t count) {
+std::optional<uint64_t> HighestReachedBy(PerMember values, size_t count) {
   VLOG_CHECK(count > 0, "a quorum is not empty");
   if (values.size() < count) return std::nullopt;
   auto nth = values.begin() + static_cast<std::ptrdiff_t>(count - 1);

@@ -8,6 +8,7 @@
 #include <set>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "base/ids.h"
 
 namespace vlog::consensus {
@@ -37,7 +38,8 @@ struct Quorums {
 // The highest value that at least `count` of `values` reach: what is stored up to it is on `count`
 // servers. None if there are fewer than `count` values. REQUIRES: count > 0. For a Raft commit
 // index, count = Majority(voters); for a tail, the write quorum.
-std::optional<uint64_t> HighestReachedBy(std::vector<uint64_t> values, size_t count);
+using PerMember = absl::InlinedVector<uint64_t, 8>;
+std::optional<uint64_t> HighestReachedBy(PerMember values, size_t count);
 
 // Who said yes; a second word of the same replica counts once. Only members count.
 class VoteSet {

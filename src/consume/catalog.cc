@@ -81,11 +81,21 @@ Task<StatusOr<LastState>> ReadIfThere(LogStore* store, std::string log) {
   co_return last;
 }
 
+// The logs of the consumers of `source`, or of all consumers if it is empty.
+virtuallog::NameFilter ConsumersOf(std::string source) {
+  return [source = std::move(source)](const std::string& log) {
+    const std::optional<ConsumerName> name = virtuallog::ParseConsumerLog(log);
+    return name && (source.empty() || name->source == source);
+  };
+}
+
 // A second writer would stop the first. Consumers that the caller cannot read are not found.
 Task<Status> CheckOutputIsFree(LogStore* store, ConsumerName self, std::string output) {
-  StatusOr<std::vector<std::string>> logs = co_await store->Logs();
+  const virtuallog::NameFilter is_output = [&](const std::string& log) { return log == output; };
+  StatusOr<std::vector<std::string>> logs = co_await store->LogsNamed(is_output);
+  if (!logs.ok() || logs->empty()) co_return logs.status();
+  logs = co_await store->LogsNamed(ConsumersOf(""));
   VLOG_CO_RETURN_IF_ERROR(logs);
-  if (std::ranges::count(*logs, output) == 0) co_return absl::OkStatus();
   for (const std::string& log : *logs) {
     std::optional<ConsumerName> other = virtuallog::ParseConsumerLog(log);
     if (!other || log == StateLogOf(self)) continue;
@@ -266,13 +276,12 @@ Task<ConsumerInfo> Describe(LogStore& store, ConsumerName name) {
 
 Task<StatusOr<std::vector<ConsumerInfo>>> ListConsumers(LogStore& store, std::string log) {
   VLOG_CO_CANCELLABLE(DetachRead(store, ListConsumers(store, std::move(log))));
-  StatusOr<std::vector<std::string>> logs = co_await store.Logs();
+  StatusOr<std::vector<std::string>> logs = co_await store.LogsNamed(ConsumersOf(log));
   VLOG_CO_RETURN_IF_ERROR(logs);
   std::vector<ConsumerInfo> all;
   for (const std::string& each : *logs) {
-    std::optional<ConsumerName> name = virtuallog::ParseConsumerLog(each);
-    if (!name || (!log.empty() && name->source != log)) continue;
-    ConsumerInfo info = co_await Describe(store, *name);
+    const ConsumerName name = *virtuallog::ParseConsumerLog(each);
+    ConsumerInfo info = co_await Describe(store, name);
     if (!absl::IsNotFound(info.problem)) all.push_back(std::move(info));
   }
   co_return all;

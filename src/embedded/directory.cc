@@ -216,9 +216,11 @@ Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> Directory::OpenOwnedLog(s
   co_return std::move(log);
 }
 
-Task<StatusOr<std::vector<std::string>>> Directory::Logs() {
-  VLOG_CO_CANCELLABLE(DetachRead(*this, Logs()));
-  co_return co_await virtuallog::ListLogs(*env_, *metastore_);
+Task<StatusOr<std::vector<std::string>>> Directory::Logs() { return LogsNamed(nullptr); }
+
+Task<StatusOr<std::vector<std::string>>> Directory::LogsNamed(virtuallog::NameFilter wanted) {
+  VLOG_CO_CANCELLABLE(DetachRead(*this, LogsNamed(std::move(wanted))));
+  co_return co_await virtuallog::ListLogs(*env_, *metastore_, std::move(wanted));
 }
 
 Task<Status> Directory::DeleteLog(std::string name, virtuallog::DeleteOrder order) {

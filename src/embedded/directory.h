@@ -63,6 +63,7 @@ class Directory : public virtuallog::LogStore {
   Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> OpenOwnedLog(std::string name,
                                                                       bool create);
   Task<StatusOr<std::vector<std::string>>> Logs() override;
+  Task<StatusOr<std::vector<std::string>>> LogsNamed(virtuallog::NameFilter wanted) override;
   // See SharedLog::Delete(). REQUIRES: kReadWrite.
   Task<Status> DeleteLog(std::string name, virtuallog::DeleteOrder order) override;
   Task<Status> DeleteLog(std::string name) override;

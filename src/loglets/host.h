@@ -145,6 +145,12 @@ class KindHost {
   }
 
   virtual std::vector<HostedLoglet> Loglets() const = 0;
+  // Those of one log, or of all if the name is empty.
+  virtual std::vector<HostedLoglet> LogletsOf(const std::string& log) const {
+    std::vector<HostedLoglet> all = Loglets();
+    std::erase_if(all, [&](const HostedLoglet& one) { return !log.empty() && one.id.log != log; });
+    return all;
+  }
 };
 
 // A kind as the node's program registers it.

@@ -17,6 +17,10 @@ namespace vlog::loglets {
 
 // The number of segments that one process moves at a time.
 inline constexpr size_t kMovesAtOnce = 8;
+// Small segments cost round trips rather than bytes, and share their requests. Together they are no
+// larger than what the other moves have in flight.
+inline constexpr size_t kSmallMovesAtOnce = 128;
+inline constexpr uint64_t kSmallMoveBytes = 64 << 10;
 inline constexpr Duration kMoveHeartbeat = std::chrono::seconds(1);
 
 struct MoveReport {

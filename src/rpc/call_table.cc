@@ -56,7 +56,7 @@ uint64_t CallTable::Add(const Call& call, CallDone done) {
     entry.expiry = call.stream != nullptr ? Expiry::kWithConnection : call.expiry;
     if (call.expiry == Expiry::kWithoutProgress) entry.timeout = call.deadline - scheduler_.Now();
     entry.deadline = call.deadline - postponed_;
-    deadlines_.emplace(entry.deadline, id);
+    index_at_ = std::min(index_at_, entry.deadline);
     Arm();
   }
   return id;
@@ -69,10 +69,11 @@ std::shared_ptr<Stream> CallTable::StreamOf(uint64_t id) const {
 
 Instant CallTable::WaitsSince() const {
   constexpr Duration kLongWait = std::chrono::seconds(20);
+  Instant since = Instant::Max();
   for (const auto& [id, entry] : calls_) {
-    if (entry.timeout < kLongWait && !streams_.contains(id)) return entry.added;
+    if (entry.timeout < kLongWait && !streams_.contains(id)) since = std::min(since, entry.added);
   }
-  return Instant::Max();
+  return since;
 }
 
 void CallTable::MarkSent(uint64_t id, uint64_t end) {
@@ -85,13 +86,26 @@ void CallTable::MarkSent(uint64_t id, uint64_t end) {
     deadlines_.erase({std::exchange(entry.deadline, Instant::Max()), id});
 }
 
-CallTable::Entry CallTable::Take(std::map<uint64_t, Entry>::iterator it) {
+CallTable::Entry CallTable::Take(Calls::iterator it) {
+  constexpr size_t kKeptBuckets = 4096;
   Entry entry = std::move(it->second);
   if (entry.deadline != Instant::Max()) deadlines_.erase({entry.deadline, it->first});
   bytes_ -= entry.bytes;
   streams_.erase(it->first);
   calls_.erase(it);
+  if (calls_.empty() && calls_.bucket_count() > kKeptBuckets) calls_ = Calls();
   return entry;
+}
+
+std::vector<CallTable::Entry> CallTable::TakeAll() {
+  std::vector<uint64_t> ids;
+  ids.reserve(calls_.size());
+  for (const auto& [id, entry] : calls_) ids.push_back(id);
+  std::ranges::sort(ids);
+  std::vector<Entry> entries;
+  entries.reserve(ids.size());
+  for (const uint64_t id : ids) entries.push_back(Take(calls_.find(id)));
+  return entries;
 }
 
 void CallTable::Finish(uint64_t id, StatusOr<Reply> result) {
@@ -103,24 +117,31 @@ void CallTable::Finish(uint64_t id, StatusOr<Reply> result) {
 }
 
 void CallTable::FailAll(const Status& why) {
-  std::vector<Entry> entries;
-  while (!calls_.empty()) entries.push_back(Take(calls_.begin()));
+  std::vector<Entry> entries = TakeAll();
   Status unknown = UnknownFate(why);
   Status not_sent = NotSent(why);
   for (Entry& entry : entries) entry.done(entry.sent ? unknown : not_sent);
 }
 
 void CallTable::CancelAll(const Status& why) {
-  std::vector<Entry> entries;
-  while (!calls_.empty()) entries.push_back(Take(calls_.begin()));
-  for (Entry& entry : entries) entry.done(why);
+  for (Entry& entry : TakeAll()) entry.done(why);
 }
 
 void CallTable::Arm() {
   // Deadlines mostly come in order: the timer that is set is early enough, and sets the next.
-  if (deadlines_.empty() || deadlines_.begin()->first == Instant::Max()) return;
-  const Instant first = deadlines_.begin()->first + postponed_;
+  Instant first = deadlines_.empty() ? index_at_ : std::min(index_at_, deadlines_.begin()->first);
+  if (first == Instant::Max()) return;
+  first = first + postponed_;
   if (first < expiry_.due()) expiry_.Set(scheduler_, first, weak_from_this(), &CallTable::Expire);
+}
+
+void CallTable::IndexDeadlines() {
+  for (const auto& [id, entry] : calls_) {
+    if (id >= indexed_to_ && entry.deadline != Instant::Max())
+      deadlines_.emplace(entry.deadline, id);
+  }
+  indexed_to_ = next_id_;
+  index_at_ = Instant::Max();
 }
 
 bool CallTable::Extend(uint64_t id, Entry& entry) {
@@ -140,6 +161,7 @@ bool CallTable::Extend(uint64_t id, Entry& entry) {
 
 void CallTable::Expire() {
   Instant now = scheduler_.Now() - postponed_;
+  if (index_at_ <= now) IndexDeadlines();
   std::vector<Entry> expired;
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
     auto due = calls_.find(deadlines_.begin()->second);

@@ -2,11 +2,13 @@
 #ifndef VLOG_RPC_CALL_TABLE_H_
 #define VLOG_RPC_CALL_TABLE_H_
 
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <functional>
 #include <map>
 #include <memory>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "async/timer.h"
 #include "rpc/channel.h"
@@ -65,7 +67,11 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
     uint64_t end = 0;
     bool delivered = false;  // when its deadline last came
   };
-  Entry Take(std::map<uint64_t, Entry>::iterator it);
+  // Its order is arbitrary, so nothing may depend on it.
+  using Calls = boost::unordered_flat_map<uint64_t, Entry>;
+  Entry Take(Calls::iterator it);
+  std::vector<Entry> TakeAll();  // in the order of the calls
+  void IndexDeadlines();
   void Arm();
   void Expire();
   // Gives a call whose deadline has come more time, if it has made progress.
@@ -73,9 +79,13 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
 
   async::Scheduler& scheduler_;
   uint64_t next_id_ = 1;
-  std::map<uint64_t, Entry> calls_;
+  Calls calls_;
   std::map<uint64_t, std::shared_ptr<Stream>> streams_;
+  // Nearly all calls end in time, so those from the ID `indexed_to_` on enter this set only when
+  // the first of their deadlines has come.
   std::set<std::pair<Instant, uint64_t>> deadlines_;
+  uint64_t indexed_to_ = 1;
+  Instant index_at_ = Instant::Max();
   // Deadlines are stored as of a clock that is behind by this much.
   Duration postponed_{0};
   size_t bytes_ = 0;

@@ -124,10 +124,8 @@ Status Dispatcher::Admit(Access access, Request* request, Responder* responder) 
 // ---- Intake ----
 
 void Intake::Take(Request request, Responder responder) {
-  if (dispatcher_.gate_) {
-    Status admitted = dispatcher_.gate_(request.method);
-    if (!admitted.ok()) return responder(std::move(admitted));
-  }
+  Status admitted = dispatcher_.PassGates(request.method, !request.payload.empty());
+  if (!admitted.ok()) return responder(std::move(admitted));
   auto it = dispatcher_.entries_.find(request.method);
   if (it == dispatcher_.entries_.end()) {
     ++dispatcher_.unknown_methods_;
@@ -138,9 +136,6 @@ void Intake::Take(Request request, Responder responder) {
                        request.method)),
                    kCauseUnknownMethod));
     return;
-  }
-  if (dispatcher_.payload_gate_ && !request.payload.empty()) {
-    if (Status room = dispatcher_.payload_gate_(); !room.ok()) return responder(std::move(room));
   }
   Status allowed = dispatcher_.Admit(it->second->access, &request, &responder);
   if (!allowed.ok()) return responder(std::move(allowed));

@@ -80,6 +80,11 @@ class Dispatcher {
   void SetGate(std::function<Status(Method)> gate) { gate_ = std::move(gate); }
   // The same for requests with a payload.
   void SetPayloadGate(std::function<Status()> gate) { payload_gate_ = std::move(gate); }
+  // What both gates say. Calls within the node that take no channel ask here.
+  [[nodiscard]] Status PassGates(Method method, bool has_payload) const {
+    const Status admitted = gate_ ? gate_(method) : absl::OkStatus();
+    return admitted.ok() && has_payload && payload_gate_ ? payload_gate_() : admitted;
+  }
   // The method reads records. A server bounds the number of such requests, and lets them yield.
   void MarkRead(Method method) { reads_.insert(method); }
   bool IsRead(Method method) const { return reads_.contains(method); }

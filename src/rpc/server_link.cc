@@ -129,69 +129,80 @@ Task<void> ServerLink::Serve() {
   Refusal refusal = RefusalOf(status);
   budget_->stats.refused_connections += refusal == Refusal::kTooMany;
   budget_->stats.refused_handshakes += refusal != Refusal::kNone && refusal != Refusal::kTooMany;
-  while (status.ok() && !stop_reading_) status = co_await TakeOne();
+  if (status.ok()) status = co_await TakeRequests();
   CloseStreams();
   if (absl::IsDataLoss(status)) ++budget_->stats.malformed;
   if (env::DisconnectOf(session_->status()) == env::Disconnect::kSilent) ++budget_->stats.silent;
 }
 
-Task<Status> ServerLink::TakeOne() {
-  StatusOr<FrameHeader> header = session_->NextRow();
-  if (!session_->has_row()) header = co_await session_->NextHeader();
-  if (!header.ok()) co_return header.status();
-  size_t bytes = header->frame_bytes() + kRequestCost;
-  if (header->type == FrameType::kStream ||
-      (dispatcher_.IsStream(header->method) && bytes <= kSmallRequest))
-    co_return co_await TakeStreamFrame(*header);
-  const bool paced = IsPaced(header->method);
-  StatusOr<std::shared_ptr<void>> turn = std::shared_ptr<void>();
-  if (paced && (appends_->limits() || reads_->limits())) turn = co_await AwaitTurn(*header);
-  VLOG_CO_RETURN_IF_ERROR(turn);
-  const uint64_t read = dispatcher_.IsRead(header->method) ? budget_->next_read++ : 0;
-  if (read != 0) budget_->reads[read] = {number_, env_.scheduler().Now()};
-  const bool at_once = session_->arrived() && HasRoom(bytes, read != 0);
-  Status room;
-  if (!at_once) room = co_await AwaitRoom(bytes, read != 0);
-  VLOG_CO_RETURN_IF_ERROR(room);
-  // From here on the memory for it may be in use, whether or not it has arrived.
-  Charge(bytes);
-  uint64_t id = header->request_id;
-  const Taken asked{id, bytes, paced, header->row > 0, header->payload_bytes > 0};
-  auto answer = [weak = weak_from_this(), asked](StatusOr<Message> reply) {
+// One coroutine takes all requests, and suspends only for one that has to wait.
+Task<Status> ServerLink::TakeRequests() {
+  while (!stop_reading_) {
+    StatusOr<FrameHeader> header = session_->NextRow();
+    if (!session_->has_row()) header = co_await session_->NextHeader();
+    VLOG_CO_RETURN_IF_ERROR(header);
+    const size_t bytes = header->frame_bytes() + kRequestCost;
+    if (header->type == FrameType::kStream ||
+        (dispatcher_.IsStream(header->method) && bytes <= kSmallRequest)) {
+      const Status taken = co_await TakeStreamFrame(*header);
+      VLOG_CO_RETURN_IF_ERROR(taken);
+      continue;
+    }
+    const bool paced = IsPaced(header->method);
+    StatusOr<std::shared_ptr<void>> turn = std::shared_ptr<void>();
+    if (paced && (appends_->limits() || reads_->limits())) turn = co_await AwaitTurn(*header);
+    VLOG_CO_RETURN_IF_ERROR(turn);
+    const uint64_t read = dispatcher_.IsRead(header->method) ? budget_->next_read++ : 0;
+    if (read != 0) budget_->reads[read] = {number_, env_.scheduler().Now()};
+    const bool at_once = session_->arrived() && HasRoom(bytes, read != 0);
+    Status room;
+    if (!at_once) room = co_await AwaitRoom(bytes, read != 0);
+    VLOG_CO_RETURN_IF_ERROR(room);
+    // From here on the memory for it may be in use, whether or not it has arrived.
+    Charge(bytes);
+    const Taken asked{header->request_id, bytes, paced, header->row > 0, header->payload_bytes > 0};
+    Responder responder = ResponderFor(asked);
+    if (read != 0) responder = AsRead(read, std::move(responder));
+    arriving_ = bytes;
+    StatusOr<Frame> frame = at_once ? session_->TakeArrived(*header) : Frame();
+    if (!at_once) frame = co_await session_->TakeFrame(*header);
+    arriving_ = 0;
+    VLOG_CO_RETURN_IF_ERROR(frame);
+    StartRequest(*frame, paced, *std::move(turn), std::move(responder));
+  }
+  co_return absl::OkStatus();
+}
+
+Responder ServerLink::ResponderFor(Taken asked) {
+  return Responder([weak = weak_from_this(), asked](StatusOr<Message> reply) {
     std::shared_ptr<ServerLink> self = weak.lock();
     if (self != nullptr) self->Answer(asked, std::move(reply));
-  };
-  Responder responder(std::move(answer));
-  if (read != 0) responder = AsRead(read, std::move(responder));
-  arriving_ = bytes;
-  StatusOr<Frame> frame = at_once ? session_->TakeArrived(*header) : Frame();
-  if (!at_once) frame = co_await session_->TakeFrame(*header);
-  arriving_ = 0;
-  if (!frame.ok()) co_return frame.status();
+  });
+}
+
+void ServerLink::StartRequest(Frame& frame, bool paced, std::shared_ptr<void> turn,
+                              Responder responder) {
   if (stop_reading_) {
-    responder(absl::UnavailableError("the server is shutting down; the request was not started"));
-    co_return absl::CancelledError("the server is shutting down");
+    return responder(
+        absl::UnavailableError("the server is shutting down; the request was not started"));
   }
-  budget_->stats.requests += header->row == 1 ? 1 : 0;
-  if (session_->HasExpired(id)) {
+  budget_->stats.requests += frame.fixed.row == 1 ? 1 : 0;
+  if (session_->HasExpired(frame.fixed.request_id)) {
     ++budget_->stats.expired;
-    responder(absl::UnavailableError("the request has expired and was not started"));
-    co_return absl::OkStatus();
+    return responder(absl::UnavailableError("the request has expired and was not started"));
   }
-  budget_->stats.requests += header->row == 0 ? 1 : 0;
-  Frame taken = *std::move(frame);
+  budget_->stats.requests += frame.fixed.row == 0 ? 1 : 0;
   Request request;
   request.peer = session_->peer();
-  request.method = taken.fixed.method;
-  request.payload_crc = taken.payload_crc();
-  request.header = std::move(taken.header);
-  request.payload = std::move(taken.payload);
+  request.method = frame.fixed.method;
+  request.payload_crc = frame.payload_crc();
+  request.header = std::move(frame.header);
+  request.payload = std::move(frame.payload);
   if (paced && !request.payload.empty() && appends_->limits()) {
-    Pace(*std::move(turn), std::move(request), std::move(responder));
+    Pace(std::move(turn), std::move(request), std::move(responder));
   } else {
     intake_->Take(std::move(request), std::move(responder));
   }
-  co_return absl::OkStatus();
 }
 
 Responder ServerLink::AsRead(uint64_t read, Responder responder) {

@@ -103,7 +103,8 @@ class ServerLink : public Stream::Carrier, public std::enable_shared_from_this<S
   Status Admit(const Identity& peer);
   Status AdmitOwner();
   void TellTurnedAway(const Status& why) const;
-  Task<Status> TakeOne();
+  Task<Status> TakeRequests();
+  void StartRequest(Frame& frame, bool paced, std::shared_ptr<void> turn, Responder responder);
   Task<Status> AwaitRoom(size_t bytes, bool read);
   bool HasRoom(size_t bytes, bool read);
   // Rate limits count records, also archived ones, but not chains or status reports.
@@ -134,6 +135,7 @@ class ServerLink : public Stream::Carrier, public std::enable_shared_from_this<S
     bool row;
     bool has_payload;
   };
+  Responder ResponderFor(Taken asked);
   void Answer(Taken asked, StatusOr<Message> reply);
   Status CheckReply(const Message& reply) const;
 

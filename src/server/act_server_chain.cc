@@ -66,6 +66,7 @@ Task<StatusOr<ActReply>> ActServer::Rehome(std::string who, ActRequest act) {
   virtuallog::RehomeOrder order{*act.segment, std::move(act.reason), std::move(who)};
   order.fewest_replicas = act.fewest_replicas;
   order.grow = act.grow;
+  order.small = act.small;
   order.replace_silent = !act.keep_silent;
   order.only_plan = act.only_plan;
   order.condition = act.condition;

@@ -79,8 +79,8 @@ void AddPolicy(const loglets::Policy& policy, FieldList& add) {
 std::string FieldsText(const ActRequest& request) {
   const auto& [log, what, version, wait, may_be_old, segment, lsn, kind, reason, placement, policy,
                previous_kind, previous_params, unsealed, force, only_plan, fewest_replicas, grow,
-               keep_silent, acceptors, members, access, born, repair, keep, claim, only_cursors,
-               allow_fewer_copies, logs, condition, current] = request;
+               small, keep_silent, acceptors, members, access, born, repair, keep, claim,
+               only_cursors, allow_fewer_copies, logs, condition, current] = request;
   const auto& [nodes, write_quorum, leader, options] = placement;
   FieldList add;
   add("version", version)("segment", segment)("lsn", lsn)("kind", kind)("previous_kind",

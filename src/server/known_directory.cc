@@ -4,7 +4,7 @@
 
 namespace vlog::server {
 
-KnownDirectory DirectoryKnownTo(const metastore::AcceptorCore& acceptor) {
+KnownDirectory DirectoryKnownTo(const metastore::AcceptorCore& acceptor, metastore::Parts parts) {
   KnownDirectory known;
   const std::vector<Replica>& first = acceptor.record().acceptors;
   known.voters = first;
@@ -12,7 +12,7 @@ KnownDirectory DirectoryKnownTo(const metastore::AcceptorCore& acceptor) {
   Bytes chosen = acceptor.chosen(metastore::kDirectoryLog);
   StatusOr<metastore::RegisterValue> value = metastore::DecodeRegisterValue(chosen.view());
   if (!value.ok()) return known;
-  StatusOr<metastore::Directory> directory = metastore::DecodeDirectory(value->user, first);
+  StatusOr<metastore::Directory> directory = metastore::DecodeDirectory(value->user, first, parts);
   if (!directory.ok()) return known;
   known.version = acceptor.version(metastore::kDirectoryLog);
   known.voters = value->acceptors;

@@ -18,7 +18,8 @@ struct KnownDirectory {
 };
 
 // One that cannot be read, of a later version of the program, counts as none.
-KnownDirectory DirectoryKnownTo(const metastore::AcceptorCore& acceptor);
+KnownDirectory DirectoryKnownTo(const metastore::AcceptorCore& acceptor,
+                                metastore::Parts parts = metastore::Parts::kAll);
 
 // A function that lists the consumers in that directory, deleted ones too. The acceptor outlives
 // it.

@@ -12,7 +12,7 @@ const Roster& MemberTable::roster() {
   Version own = acceptor_.core().version(metastore::kDirectoryLog);
   if (own <= std::max(decoded_, roster_.version)) return roster_;
   decoded_ = own;
-  KnownDirectory known = DirectoryKnownTo(acceptor_.core());
+  KnownDirectory known = DirectoryKnownTo(acceptor_.core(), metastore::Parts::kWithoutLogs);
   Adopt({known.version, std::move(known.voters), std::move(known.directory.addresses),
          std::move(known.directory.retired)});
   return roster_;

@@ -35,13 +35,14 @@ std::vector<std::string> PlainPeers(const rpc::Server& server) {
   return std::vector<std::string>(names.begin(), names.end());
 }
 
-std::vector<LogSize> LargestLogs(const Hostables& kinds, const storage::StreamTable& streams) {
+std::vector<LogSize> LargestLogs(const Hostables& kinds, const storage::StreamTable& streams,
+                                 const std::string& only) {
   constexpr size_t kShown = 20;
   std::map<std::string, uint64_t> by_log;
-  for (const auto& [number, stream] : streams.streams()) {
+  for (const storage::Stream* stream : streams.EndingWith(only)) {
     if (stream->StoredBytes() == 0) continue;
-    if (std::optional<LogletId> id = FindLogletOf(kinds, *stream))
-      by_log[id->log] += stream->StoredBytes();
+    const std::optional<LogletId> id = FindLogletOf(kinds, *stream);
+    if (id && (only.empty() || id->log == only)) by_log[id->log] += stream->StoredBytes();
   }
   std::vector<LogSize> logs;
   logs.reserve(by_log.size());
@@ -186,13 +187,17 @@ NodeStatus Node::status(const std::string& logs) const {
   status.commit_nanos = std::make_shared<Histogram>(*commit_nanos_);
   status.rehome_bytes = moves_->bytes();
   status.failovers = failovers_;
-  if (watch_ != nullptr) status.fullest_chain = watch_->monitor().FullestChain();
-  if (watch_ != nullptr) status.under_replicated_bytes = watch_->monitor().under_replicated_bytes();
-  status.largest_logs = LargestLogs(kinds_, journal_->streams());
+  const std::string only = logs == rpc::kAllLogs ? "" : logs;
+  status.largest_logs = LargestLogs(kinds_, journal_->streams(), only);
   if (watch_ != nullptr) status.consumers = watch_->consumers();
   if (acts_ != nullptr) status.kept = acts_->kept_logs();
   virtuallog::FaultCounts faults = {};
-  if (watch_ != nullptr) faults = watch_->monitor().faults();
+  // Each of these visits all logs.
+  if (watch_ != nullptr && only.empty()) {
+    status.fullest_chain = watch_->monitor().FullestChain();
+    status.under_replicated_bytes = watch_->monitor().under_replicated_bytes();
+    faults = watch_->monitor().faults();
+  }
   for (size_t i = 0; i < faults.size(); ++i) {
     status.segment_problems[virtuallog::kFaultNames[i]] = faults[i];
   }
@@ -227,16 +232,14 @@ std::vector<PeerStatus> Node::PeerStatuses() const {
 void Node::AddLoglets(const std::string& logs, NodeStatus* status) const {
   for (const HostedKind& hosted : hosts_) {
     if (!hosted.started) continue;
-    for (loglets::HostedLoglet& loglet : hosted.host->Loglets()) {
+    for (loglets::HostedLoglet& loglet :
+         hosted.host->LogletsOf(logs == rpc::kAllLogs ? "" : logs)) {
       status->loglets.push_back({hosted.name, std::move(loglet)});
     }
   }
   status->loglet_count = status->loglets.size();
   auto open = [](const LogletStatus& each) { return !each.loglet.sealed; };
   std::stable_partition(status->loglets.begin(), status->loglets.end(), open);
-  if (!logs.empty() && logs != rpc::kAllLogs)
-    std::erase_if(status->loglets,
-                  [&logs](const LogletStatus& each) { return each.loglet.id.log != logs; });
   status->loglets.resize(
       std::min(status->loglets.size(), kMostLogletsShown * (logs.empty() ? 1 : 100)));
 }

@@ -39,9 +39,11 @@ Task<std::vector<std::string>> NotDeleted(env::Env& env, metastore::Metastore& m
   co_return std::move(there);
 }
 
-Task<StatusOr<std::vector<std::string>>> ListLogs(env::Env& env, metastore::Metastore& metastore) {
+Task<StatusOr<std::vector<std::string>>> ListLogs(env::Env& env, metastore::Metastore& metastore,
+                                                  std::function<bool(const std::string&)> wanted) {
   StatusOr<std::vector<std::string>> names = co_await metastore.List();
   VLOG_CO_RETURN_IF_ERROR(names);
+  if (wanted) std::erase_if(*names, std::not_fn(wanted));
   co_return co_await NotDeleted(env, metastore, *std::move(names));
 }
 

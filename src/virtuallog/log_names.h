@@ -2,6 +2,7 @@
 #ifndef VLOG_VIRTUALLOG_LOG_NAMES_H_
 #define VLOG_VIRTUALLOG_LOG_NAMES_H_
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -16,8 +17,10 @@ namespace vlog::virtuallog {
 Task<std::vector<std::string>> NotDeleted(env::Env& env, metastore::Metastore& metastore,
                                           std::vector<std::string> names);
 
-// The names of all logs, sorted. Errors as Metastore::List().
-Task<StatusOr<std::vector<std::string>>> ListLogs(env::Env& env, metastore::Metastore& metastore);
+// The names of all logs, or of the wanted ones, sorted. Errors as Metastore::List().
+Task<StatusOr<std::vector<std::string>>> ListLogs(
+    env::Env& env, metastore::Metastore& metastore,
+    std::function<bool(const std::string&)> wanted = nullptr);
 
 // Whether the value of a register is the chain of a deleted log.
 bool IsDeleted(const std::string& value);

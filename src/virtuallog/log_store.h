@@ -2,6 +2,7 @@
 #ifndef VLOG_VIRTUALLOG_LOG_STORE_H_
 #define VLOG_VIRTUALLOG_LOG_STORE_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -15,6 +16,7 @@ class LogTable;
 // A store keeps a deleted log only while such a pointer to it exists. It must not outlive the
 // store.
 using HeldLog = std::shared_ptr<SharedLog>;
+using NameFilter = std::function<bool(const std::string& log)>;
 
 // Thread rule: the Env's executor.
 class LogStore {
@@ -52,6 +54,12 @@ class LogStore {
   }
   // Internal; null if the store frees no logs.
   virtual LogTable* open_logs() { return nullptr; }
+  // Those of Logs() whose names are wanted. It makes no request for the others.
+  virtual Task<StatusOr<std::vector<std::string>>> LogsNamed(NameFilter wanted) {
+    StatusOr<std::vector<std::string>> logs = co_await Logs();
+    if (logs.ok()) std::erase_if(*logs, std::not_fn(wanted));
+    co_return logs;
+  }
 };
 
 }  // namespace vlog::virtuallog

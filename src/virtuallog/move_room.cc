@@ -44,7 +44,9 @@ Task<void> MoveRoom::Plan(loglets::LogletKind* kind, loglets::RehomeRequest* req
       request->lack_room.push_back(each.node);
   }
   const auto is_tight = [this](const auto& each) {
-    return RoomOn(each.first) / loglets::kMovesAtOnce < bytes_;
+    const bool small = bytes_ <= loglets::kSmallMoveBytes;
+    return RoomOn(each.first) / (small ? loglets::kSmallMovesAtOnce : loglets::kMovesAtOnce) <
+           bytes_;
   };
   // Each round that fails rules a node out.
   for (bool fits = std::ranges::none_of(room_, is_tight); !fits;)

@@ -31,6 +31,7 @@ struct RehomeOrder {
   Condition condition = {};  // on MoveVersionOf() the segment
   // Internal. False: a replica is repaired in place even with the room that is kept for appends.
   bool checks_room = true;
+  bool small = false;  // internal: it has at most loglets::kSmallMoveBytes
 };
 
 // Changes with each move of the segment's replicas, and never recurs.

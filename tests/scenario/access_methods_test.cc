@@ -57,7 +57,7 @@ void AddSequencer(Rows* rows) {
         sequencer::kRepairMethod, sequencer::kPatchMethod, sequencer::kTrimMethod,
         sequencer::kWelcomeMethod, sequencer::kNodeMethod, sequencer::kHandOverMethod,
         sequencer::kPrepareMethod, sequencer::kReachMethod, sequencer::kFollowMethod,
-        sequencer::kFetchMethod, sequencer::kRouteMethod}) {
+        sequencer::kFetchMethod, sequencer::kRouteMethod, sequencer::kPromptMethod}) {
     (*rows)[method] = {Access::kNode, rpc::Message()};
   }
 }

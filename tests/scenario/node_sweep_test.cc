@@ -153,7 +153,7 @@ TEST_CASE("Node: what was trimmed or replaced while empty leaves all disks, the 
 TEST_CASE("Node: one that was cut off for a moment learns what it missed, though nobody tells it") {
   Swept s(8);
   s.Append(1, 10);
-  REQUIRE(s.Segments(3).contains(0));
+  REQUIRE(s.w.RunUntil([&] { return s.Segments(3).contains(0); }));
   s.w.fabric.Isolate({NodeWorld::Host(3)});
   s.Reconfigure();
   REQUIRE(s.Run(s.log->Trim(Lsn(1))).ok());

@@ -4,6 +4,7 @@
 #include "client/rehome.h"
 #include "rpc/frame.h"
 #include "scenario/lifecycle.h"
+#include "scenario/operator_world.h"
 #include "server/node_pages.h"
 
 namespace vlog::testing::rest_test {
@@ -58,6 +59,25 @@ struct Unattended : OperatorWorld {
     return sum;
   }
 };
+
+TEST_CASE("Rest: a full replica that has missed the seal lets the others rest") {
+  client::NewLog made;
+  made.kind = GENERATE("raft", "paxos");
+  CAPTURE(made.kind);
+  OperatorWorld world(1, 3, made);
+  world.nodes.Kill(3);
+  for (int i = 0; i < 8; ++i)
+    REQUIRE(world.user.Run(world.appender->Append(std::string(kMiB / 2, 'x'))).ok());
+  REQUIRE(world.user.Run(world.log->Reconfigure({.kind = "sequencer"})).ok());
+  env::SimDiskImage& disk = world.nodes.image(3);
+  disk.SetCapacity(disk.used() + kMiB);
+  world.nodes.Start(3);
+  world.nodes.RunFor(seconds(60));
+  REQUIRE_FALSE(world.nodes.node(3)->journal().full().ok());
+  const uint64_t before = world.nodes.node(1)->journal().stats().bytes;
+  world.nodes.RunFor(seconds(60));
+  CHECK(world.nodes.node(1)->journal().stats().bytes == before);
+}
 
 TEST_CASE("Repairs: a move skips the nodes that lack room, and says so") {
   Unattended world(GENERATE("sequencer", "raft"), {1, 2, 3});

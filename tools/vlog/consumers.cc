@@ -78,15 +78,16 @@ Task<int> Leases(Shell& shell, std::string name) {
   constexpr std::string_view kSuffix = virtuallog::kLeaseSuffix;
   StatusOr<virtuallog::LogStore*> store = co_await shell.OpenStore(Shell::Access::kRead);
   if (!store.ok()) co_return Fail(store.status());
-  StatusOr<std::vector<std::string>> logs = co_await (*store)->Logs();
+  const virtuallog::NameFilter wanted = [&](const std::string& log) {
+    return log.ends_with(kSuffix) && (name.empty() || log == name + std::string(kSuffix));
+  };
+  StatusOr<std::vector<std::string>> logs = co_await (*store)->LogsNamed(wanted);
   if (!logs.ok()) co_return Fail(logs.status());
   std::vector<Row> rows = {{"LEASE", "HOLDER", "LENGTH", "RENEWED"}};
   JsonArray json;
   int code = kDone;
   for (const std::string& log : *logs) {
-    if (!log.ends_with(kSuffix)) continue;
     const std::string lease = log.substr(0, log.size() - kSuffix.size());
-    if (!name.empty() && lease != name) continue;
     const auto found = co_await consume::FindLeaseHolder(**store, lease);
     if (absl::IsFailedPrecondition(found.status())) continue;  // only its name is a lease's
     if (!found.ok()) {

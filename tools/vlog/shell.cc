@@ -185,7 +185,10 @@ Task<StatusOr<virtuallog::SharedLog*>> Shell::OpenInDirectory(Access access) {
   }
   StatusOr<virtuallog::SharedLog*> log = co_await (*directory)->OpenLog(arguments_.log, false);
   if (!absl::IsNotFound(log.status())) co_return log;
-  StatusOr<std::vector<std::string>> logs = co_await (*directory)->Logs();
+  const virtuallog::NameFilter is_near = [this](const std::string& other) {
+    return !NearWords(arguments_.log, std::vector<std::string>(1, other)).empty();
+  };
+  StatusOr<std::vector<std::string>> logs = co_await (*directory)->LogsNamed(is_near);
   std::vector<std::string> near;
   if (logs.ok()) near = NearWords(arguments_.log, *logs);
   if (access != Access::kAppend) co_return NotThere(log.status(), near);

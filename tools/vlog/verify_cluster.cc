@@ -73,6 +73,7 @@ Task<int> VerifyCluster(Shell& shell, uint64_t rate) {
     SayScrubProgress(progress);
   };
   std::vector<NodeId> all;
+  if (rate == 0) rate = client::kAwaitedScrubRate;
   client::ScrubProgress scrubs = co_await client::ScrubNodes(**cluster, rate, tell, all);
   client::LookOptions options;
   options.survey = true;

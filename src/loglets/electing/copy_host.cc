@@ -31,17 +31,6 @@ ReplicaReply CopyHost::Now(const LogletId& id, Code code) const {
   return reply;
 }
 
-std::vector<HostedLoglet> CopyHost::Rows() const {
-  std::vector<HostedLoglet> rows;
-  for (const auto& [number, stream] : context_->journal.streams().streams()) {
-    if (stream->kind != context_->kind.copies) continue;
-    const auto& copy = static_cast<const CopyState&>(*stream->state);
-    rows.push_back({ParseReplicaStreamKey(stream->kind, stream->key), "copy", copy.trim_point(),
-                    copy.tail(), copy.tail(), copy.whole(), 0});
-  }
-  return rows;
-}
-
 // ---- clients ----
 
 class CopyHost::Source final : public on_nodes::FeedSource {

@@ -28,7 +28,6 @@ class CopyHost : public std::enable_shared_from_this<CopyHost> {
   void Serve(Verb verb, ReplicaRequest request, rpc::Responder respond);
   std::shared_ptr<on_nodes::FeedSource> SourceOf(const LogletId& id);
   // Those that the journal has.
-  std::vector<HostedLoglet> Rows() const;
 
  private:
   class Source;

@@ -100,8 +100,14 @@ void HostedReplica::Wake() {
 
 void HostedReplica::NodeGone(NodeId node) {
   if (ended() || core_->leader() != node) return;
-  core_->NodeGone(node, Clock());
+  MissLeader(node);
   SettleSoon();
+}
+
+// A leader that rests is missed only when somebody needs it, but entries show that somebody does.
+void HostedReplica::MissLeader(NodeId node) {
+  if (got_entries_ && context_->crowd.Load(Clock()) > Duration(0)) core_->Campaign(false, Clock());
+  core_->NodeGone(node, Clock());
 }
 
 void HostedReplica::SealUnused() {
@@ -137,6 +143,11 @@ void HostedReplica::Serve(Verb verb, ReplicaRequest request, Replica from, rpc::
       return Wait(verb, request, std::move(respond));
     default:
       break;
+  }
+  if (request.at_once) {
+    ++prompts_;
+    core_->SetUnwatched(from.node, false);
+    SettleSoon();
   }
   // Surveys and moves count copies by the status, so it shows only what the disk has.
   ReplicaReply status;
@@ -223,6 +234,7 @@ void HostedReplica::Campaign(const ReplicaRequest& request, rpc::Responder respo
 void HostedReplica::Peer(ReplicaRequest request, Replica from, rpc::Responder respond) {
   ReplyTo to = next_reply_++;
   peers_waiting_.emplace(to, std::move(respond));
+  got_entries_ = !request.peer.bodies.empty();
   core_->OnRequest(from, std::move(request.peer), to, Clock());
   SettleSoon();
 }
@@ -250,6 +262,7 @@ void HostedReplica::Wait(Verb verb, const ReplicaRequest& request, rpc::Responde
   bool waits = request.wait > Duration(0) && !context_->closing && !IsDue(waiter);
   if (!waits) return Finish(std::move(waiter));
   if (waiters_.empty()) told_ = TellNews();
+  if (verb != kCampaignVerb) PromptLeader();
   uint64_t number = next_waiter_++;
   auto expire = [weak = weak_from_this(), number] {
     if (std::shared_ptr<HostedReplica> self = weak.lock()) self->Expire(number);

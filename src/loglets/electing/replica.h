@@ -106,6 +106,7 @@ class HostedReplica : public on_nodes::FeedSource,
   bool forgettable() const;
   // Neither a client nor a peer waits for an answer.
   bool idle() const { return asked_.empty() && peers_waiting_.empty(); }
+  const LogletId& id() const { return id_; }
   const std::string& params() const { return encoded_params_; }
   bool sealed() const { return core_->sealed(); }
   bool HasMember(const Replica& replica) const { return params_.Find(replica).has_value(); }
@@ -176,11 +177,15 @@ class HostedReplica : public on_nodes::FeedSource,
   void Persist(ReplicaCore::Persist persist);
   void Persisted(Ticket ticket, const Status& status);
   void Send(ReplicaCore::Send send);
-  void Sent(CallId call, StatusOr<rpc::Reply> reply);
+  // `prompts`: as prompts_ was when the request left.
+  void Sent(CallId call, NodeId node, uint64_t prompts, StatusOr<rpc::Reply> reply);
+  rpc::Call CallTo(const Replica& to, Verb verb, ReplicaRequest request, Duration patience) const;
+  void PromptLeader();  // a reader has begun to wait here
+  void MissLeader(NodeId node);
   void Reply(ReplicaCore::Reply reply);
   void Answer(const electing::Answer& answer);
-  // It knows no leader, and its disk could not store its own vote.
-  bool CannotWin() const;
+  // Its disk could not store its own vote, or is full while no client waits here.
+  bool Abstains() const;
   void Arm();
 
   static Task<void> SeekSuccessor(std::shared_ptr<HostedReplica> self);
@@ -218,7 +223,10 @@ class HostedReplica : public on_nodes::FeedSource,
   bool told_disks_ = false;             // the core may take a disk for full or slow
   rpc::Peers::Carriers usable_voters_;  // when it last had no leader
   std::weak_ptr<on_nodes::Feed> feed_;
-  Instant asked_at_;  // when it was last asked anything
+  Instant asked_at_;             // when it was last asked anything
+  bool got_entries_ = false;     // with the last request of a peer
+  bool said_unwatched_ = false;  // since it last prompted its leader
+  uint64_t prompts_ = 0;         // that it has received
 
   std::map<Token, Asked> asked_;
   std::set<Token> early_seals_;  // of those: answered as soon as this disk proves the seal

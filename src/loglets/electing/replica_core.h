@@ -187,6 +187,8 @@ class ReplicaCore {
   virtual void SetFull(NodeId /*node*/, bool /*full*/) {}
   // Tells a leader how long a write takes on a member's disk; 0 if that is usual.
   virtual void SetWriteLatency(NodeId /*node*/, Duration /*latency*/) {}
+  // Tells a leader that no reader waits on that node; see on_nodes::kUnwatchedNotice.
+  virtual void SetUnwatched(NodeId /*node*/, bool /*unwatched*/) {}
   // A voter that was unreachable or of no use is back, so the next election may be quicker.
   virtual void VoterReturned() {}
   // For the simulator. Only one replica ever leads with this name, such as "term 5".

@@ -176,7 +176,7 @@ void HostedReplica::JudgeLeader() {
   if (MustNotLead(core_->leader())) {
     // Followers do not wait for silence, because the leader's backlog may arrive for long.
     if (last_leader_ != context_->self().node) {
-      core_->NodeGone(last_leader_, Clock());
+      MissLeader(last_leader_);
     } else if (Clock() >= seeks_successor_at_) {
       seeks_successor_at_ = Instant::Max();
       context_->tasks.Spawn(SeekSuccessor(shared_from_this()));
@@ -275,72 +275,6 @@ void HostedReplica::Persisted(Ticket ticket, const Status& status) {
   SettleSoon();
 }
 
-void HostedReplica::Send(ReplicaCore::Send send) {
-  ReplicaRequest request;
-  request.loglet = id_;
-  request.disk = send.to.disk;
-  request.params = encoded_params_;
-  request.peer = std::move(send.message);
-  rpc::Message message = Encode(request);
-  rpc::Method method = context_->kind.base + kPeerVerb;
-  // The patience follows the fastest quorum, but an election may need a member beyond it.
-  const Duration distance =
-      IsLed() ? Duration(0)
-              : context_->peers.health().RoundTripTo(send.to.node).value_or(Duration(0));
-  rpc::Call call(method, std::move(message.header), std::move(message.payload),
-                 Clock() + send.patience + 2 * distance);
-  call.disk = send.to.disk;
-  call.shared = send.shared;
-  auto answered = [self = shared_from_this(), id = send.call](StatusOr<rpc::Reply> reply) {
-    self->Sent(id, std::move(reply));
-  };
-  if (send.control)
-    return context_->peers.Start(send.to.node, rpc::Lane::kControl, std::move(call),
-                                 std::move(answered));
-  call.expiry =
-      call.payload.size() > 0 ? rpc::Expiry::kWithConnection : rpc::Expiry::kWithoutProgress;
-  context_->peers.To(send.to.node)->Start(std::move(call), std::move(answered));
-}
-
-void HostedReplica::Sent(CallId call, StatusOr<rpc::Reply> reply) {
-  if (ended() || context_->env.scheduler().stopping()) return;
-  StatusOr<PeerMessage> message = absl::UnknownError("another replica of the loglet did not reply");
-  if (!reply.ok()) {
-    message = reply.status();
-  } else {
-    StatusOr<ReplicaReply> decoded =
-        DecodeReply(kPeerVerb, reply->header, std::move(reply->payload));
-    if (!decoded.ok()) {
-      message = absl::UnknownError(Message(decoded.status()));
-    } else if (decoded->word.code == Code::kOk) {
-      message = std::move(decoded->peer);
-    } else if (decoded->word.code == Code::kGone || decoded->word.code == Code::kLost) {
-      message = absl::NotFoundError("the replica was deleted or lost");
-    } else {
-      message = absl::UnavailableError("another replica refused the Raft or Paxos request");
-    }
-  }
-  core_->OnReply(call, std::move(message), Clock());
-  SettleSoon();
-}
-
-void HostedReplica::Reply(ReplicaCore::Reply reply) {
-  auto it = peers_waiting_.find(reply.to);
-  if (it == peers_waiting_.end()) return;
-  rpc::Responder respond = std::move(it->second);
-  peers_waiting_.erase(it);
-  if (env::Inspector* inspector = context_->env.inspector();
-      inspector != nullptr && reply.promise) {
-    const storage::Stream* stream = context_->journal.streams().Find(stream_);
-    inspector->OnPromised(
-        Voter(), *reply.promise,
-        stream == nullptr ? ReplicaPromise() : context_->kind.promise(*stream->state));
-  }
-  ReplicaReply out;
-  out.peer = std::move(reply.message);
-  respond(Encode(out));
-}
-
 void HostedReplica::Answer(const electing::Answer& answer) {
   early_seals_.erase(answer.token);
   auto it = asked_.find(answer.token);
@@ -372,8 +306,11 @@ void HostedReplica::Answer(const electing::Answer& answer) {
   call.respond(Encode(reply));
 }
 
-bool HostedReplica::CannotWin() const {
-  return !IsLed() && !core_->sealed() && context_->peers.StandingOf(context_->self().node).hangs();
+// A full replica cannot catch up, so it would wake the others of a sealed loglet again and again.
+bool HostedReplica::Abstains() const {
+  const bool full = !context_->journal.full().ok() && waiters_.empty() && asked_.empty();
+  if (core_->sealed() || core_->leader() == context_->self().node) return false;
+  return full || (!IsLed() && context_->peers.StandingOf(context_->self().node).hangs());
 }
 
 // Each attempt at an election wakes the other members, or makes them write a vote. So attempts that
@@ -381,17 +318,19 @@ bool HostedReplica::CannotWin() const {
 void HostedReplica::Arm() {
   constexpr Duration kPromptFor = std::chrono::seconds(4);
   constexpr Duration kLongestPause = std::chrono::seconds(20);
-  if (IsLed() || core_->sealed() || !waiters_.empty() || !asked_.empty()) wanted_at_ = Clock();
+  const Instant now = Clock();
+  const bool led = IsLed();
+  if (led || core_->sealed() || !waiters_.empty() || !asked_.empty()) wanted_at_ = now;
   Instant next = std::min(core_->next_tick(), commits_.next());
-  if (!IsLed() && next != Instant::Max() && trip_.Needed().load() > Duration(0))
-    next = RoundTrip::NextLook(next, Clock());
-  if (const Duration futile = Clock() - wanted_at_; futile > kPromptFor || CannotWin())
-    next = std::max(next, Clock() + std::clamp(futile / 2, kPromptFor / 4, kLongestPause));
+  if (!led && next != Instant::Max() && trip_.Needed().load() > Duration(0))
+    next = RoundTrip::NextLook(next, now);
+  if (const Duration futile = now - wanted_at_; futile > kPromptFor || Abstains())
+    next = std::max(next, now + std::clamp(futile / 2, kPromptFor / 4, kLongestPause));
   if (next >= tick_.due() || queued_) return;
   tick_.Set(context_->env.scheduler(), next, weak_from_this(), [](HostedReplica& self) {
     if (self.ended()) return;
     if (self.forgettable() && self.context_->forget) return self.context_->forget(self.id_);
-    if (self.CannotWin()) return self.Arm();
+    if (self.Abstains()) return self.Arm();
     if (self.core_->next_tick() > self.Clock() || self.MayElect()) self.Tick();
   });
 }

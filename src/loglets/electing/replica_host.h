@@ -39,7 +39,8 @@ class ReplicaHost final : public KindHost {
   Task<Status> Vacate(LogletId id, Task<Status> release) override;
   void OnSealed(const std::string& kind, const LogletId& id, const std::string& params) override;
   // Those that the journal has.
-  std::vector<HostedLoglet> Loglets() const override;
+  std::vector<HostedLoglet> Loglets() const override { return LogletsOf(""); }
+  std::vector<HostedLoglet> LogletsOf(const std::string& log) const override;
   // That are in memory.
   size_t objects() const { return replicas_.size(); }
   // Of all cores. For tests; costs as much as they hold.

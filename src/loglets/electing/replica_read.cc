@@ -74,7 +74,9 @@ std::vector<StoredBatch> HostedReplica::BatchesOf(const storage::Entry& entry) c
 
 void HostedReplica::SetFeed(const std::shared_ptr<on_nodes::Feed>& feed) {
   feed_ = feed;
-  if (!ended()) SettleSoon();
+  if (ended()) return;
+  if (feed != nullptr) PromptLeader();
+  SettleSoon();
 }
 
 // What can be said now: the answer, complete unless it says kOk; then `place` is to be read.
@@ -104,6 +106,7 @@ ReplicaReply HostedReplica::PlanRead(const ReplicaRequest& request,
 void HostedReplica::Read(const ReplicaRequest& request, rpc::Responder respond) {
   ReplicaCore::Place place;
   ReplicaReply reply = PlanRead(request, &place);
+  if (reply.word.code == Code::kBehind) PromptLeader();
   if (reply.word.code != Code::kOk) return respond(Encode(reply));
   context_->tasks.Spawn(AnswerRead(shared_from_this(), request, std::move(respond)));
 }

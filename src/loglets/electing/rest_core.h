@@ -26,10 +26,18 @@ struct RestOptions {
   // For so long a sealed loglet counts as used, so that slow members learn of the seal quickly.
   static constexpr Duration kAfterSeal = std::chrono::seconds(10);
 
-  // The silence that is announced at `now`, beyond the usual; 0: none. It grows with the rest.
+  // The silence that is due at `now`, beyond the usual; 0: none. It grows with the rest.
   Duration At(Instant now, Instant used_at) const {
     Duration unused = now - used_at;
     return unused < after ? Duration(0) : std::clamp(unused, shortest, longest);
+  }
+  // Among many loglets the entries themselves announce a rest, which saves a heartbeat for that.
+  [[nodiscard]] Duration Announced(Instant now, Instant used_at) const {
+    return std::max(At(now, used_at), shortest);
+  }
+  // The part of it that the leader takes. While it is `in_use`, it needs its followers' replies.
+  [[nodiscard]] Duration Taken(Instant sent, Instant used_at, bool in_use) const {
+    return in_use ? At(sent, used_at) : Announced(sent, used_at);
   }
 };
 

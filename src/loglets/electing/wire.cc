@@ -82,13 +82,15 @@ rpc::Message Encode(const ReplicaRequest& request) {
   out.set_max_bytes(request.max_bytes);
   out.set_uncached(request.uncached);
   out.set_wait_ms(on_nodes::PutWait(request.wait));
-  out.set_proposal(request.proposal);
+  if (!request.proposal.empty()) out.set_proposal(request.proposal);
   out.set_at_once(request.at_once);
   out.set_except(request.except.value());
-  out.set_peer(request.peer.header);
-  out.set_expected(on_nodes::PutExpected(request.batches));
+  if (!request.peer.header.empty()) out.set_peer(request.peer.header);
   rpc::Payload payload = PeerPayload(request.peer);
-  out.mutable_rows()->reserve(request.batches.size() * on_nodes::kRowBytes);
+  if (!request.batches.empty()) {
+    out.set_expected(on_nodes::PutExpected(request.batches));
+    out.mutable_rows()->reserve(request.batches.size() * on_nodes::kRowBytes);
+  }
   for (const Batch& batch : request.batches) PutRow(batch, out.mutable_rows(), &payload.pieces);
   return rpc::Message(out.SerializeAsString(), std::move(payload));
 }
@@ -112,7 +114,7 @@ StatusOr<ReplicaRequest> DecodeRequest(Verb verb, const std::string& header, Byt
   request.max_bytes = std::min<uint64_t>(in.max_bytes(), kMaxReadBytes);
   request.uncached = in.uncached();
   request.wait = on_nodes::GetWait(in.wait_ms());
-  request.proposal = std::move(*in.mutable_proposal());
+  request.proposal = in.proposal();
   request.at_once = in.at_once();
   request.except = NodeId(in.except());
   if (verb == kReadVerb && request.from >= request.to) return Malformed("the read range is empty");
@@ -133,10 +135,11 @@ rpc::Message Encode(const ReplicaReply& reply) {
   if (reply.word.corrupt_at) out.set_corrupt_at(reply.word.corrupt_at->value());
   out.set_stored_bytes(reply.word.bytes);
   out.set_leader(reply.word.leader.value());
-  out.set_proposal(reply.word.proposal);
+  if (!reply.word.proposal.empty()) out.set_proposal(reply.word.proposal);
   out.set_offset(reply.offset.value());
   out.set_next(reply.next.value());
-  out.set_peer(reply.peer.header);
+  if (!reply.peer.header.empty()) out.set_peer(reply.peer.header);
+  out.set_unwatched(reply.unwatched);
   for (const AppendResult& result : reply.results) {
     PutFixed(out.mutable_results(), static_cast<uint8_t>(result.code));
     PutFixed(out.mutable_results(), result.offset.value());
@@ -161,9 +164,10 @@ StatusOr<ReplicaReply> DecodeReply(Verb verb, const std::string& header, Bytes p
   if (in.has_corrupt_at()) reply.word.corrupt_at = Offset(in.corrupt_at());
   reply.word.bytes = in.stored_bytes();
   reply.word.leader = NodeId(in.leader());
-  reply.word.proposal = std::move(*in.mutable_proposal());
+  reply.word.proposal = in.proposal();
   reply.offset = Offset(in.offset());
   reply.next = Offset(in.next());
+  reply.unwatched = in.unwatched();
   Status taken = TakeResults(in.results(), &reply.results);
   VLOG_RETURN_IF_ERROR(taken);
   if (verb == kReadVerb) {

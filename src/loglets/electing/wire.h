@@ -23,7 +23,7 @@ enum Verb : rpc::Method {
   kReadVerb = 6,       // of a replica that serves
   kWatchVerb = 7,      // waits until more than `from` is applied, or sealed
   kCampaignVerb = 8,   // a client looks for a leader; waits until there is one other than `except`
-  kStatusVerb = 9,     // how it stands; changes nothing
+  kStatusVerb = 9,     // how it stands; with `at_once`, a follower's prompt for the commit point
   kNodeVerb = 10,      // names no loglet: which disk and which life the node is
   kFillVerb = 11,      // of any node: holds these batches of a sealed loglet from now on
   kAppendAtVerb = 12,  // kAppendVerb, and some batch has an expected offset
@@ -108,6 +108,7 @@ struct ReplicaReply {
   std::vector<StoredBatch> batches;   // read: consecutive, the first one covers `from`
   Offset next;                        // read, kLacks: the next offset that it has, else kMaxOffset
   PeerMessage peer;                   // to another replica
+  bool unwatched = false;             // the same; see on_nodes::kUnwatchedNotice
 };
 rpc::Message Encode(const ReplicaReply& reply);
 // The same errors.

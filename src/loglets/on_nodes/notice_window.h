@@ -13,6 +13,10 @@
 
 namespace vlog::loglets::on_nodes {
 
+// A replica that has no waiting reader says so, and gets the commit point with the next message, or
+// after this time. It prompts the leader when a reader begins to wait.
+inline constexpr Duration kUnwatchedNotice = std::chrono::milliseconds(900);
+
 class NoticeWindow {
  public:
   explicit NoticeWindow(size_t local = 1) : local_(local) {}

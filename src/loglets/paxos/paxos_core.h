@@ -83,6 +83,7 @@ class PaxosCore {
   void Refused(Ticket ticket, Instant now);
   void Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries, Instant now);
 
+  void SetUnwatched(NodeId node, bool unwatched) { proposer_.SetUnwatched(node, unwatched); }
   void SetWriteLatency(NodeId node, Duration latency) { proposer_.SetWriteLatency(node, latency); }
   void VoterReturned() { proposer_.ResetBackoff(); }
 

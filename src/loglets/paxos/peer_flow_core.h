@@ -6,8 +6,8 @@
 #ifndef VLOG_LOGLETS_PAXOS_PEER_FLOW_CORE_H_
 #define VLOG_LOGLETS_PAXOS_PEER_FLOW_CORE_H_
 
+#include <boost/container/flat_map.hpp>
 #include <cstdint>
-#include <map>
 #include <optional>
 
 #include "base/transit_window.h"
@@ -60,6 +60,7 @@ class PeerFlow {
   void OnStored(const Sent& sent, Duration distance, Instant now) {
     if (!sent.beat) transit_.Arrived(sent.bytes, distance, write_latency_, now);
   }
+  void SetUnwatched(bool unwatched) { unwatched_ = unwatched; }
   void SetWriteLatency(Duration latency) { write_latency_ = latency; }
 
   // The loglet's rest is over. The member was hardly asked: only silence from now on means
@@ -74,6 +75,7 @@ class PeerFlow {
   Slot announced() const { return announced_; }
   ChosenPoint reported() const { return reported_; }
   bool sealed() const { return sealed_; }  // as Standing
+  bool unwatched() const { return unwatched_; }
   bool failing() const { return failures_ > 0; }
   // Its disk refused the last entries; it answers all the same.
   bool full() const { return full_; }
@@ -103,13 +105,14 @@ class PeerFlow {
   Slot announced_;
   uint64_t confirmed_ = 0;
   uint64_t round_sent_ = 0;
-  std::map<uint64_t, Sent> in_flight_;
+  boost::container::flat_map<uint64_t, Sent> in_flight_;
   size_t requests_ = 0;  // with entries, unanswered
   size_t bytes_ = 0;     // of entries, unanswered
   on_nodes::NoticeWindow beats_;
   bool helping_ = false;
   uint32_t failures_ = 0;  // since the last answer
   bool full_ = false;
+  bool unwatched_ = false;
   Instant retry_at_;
   electing::BorneSilence borne_;
   Instant last_heard_;

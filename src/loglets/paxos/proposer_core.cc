@@ -243,8 +243,9 @@ void ProposerCore::Pump(Instant now) {
   }
   bool used = proposals_.size() > 0 || !checks_.empty() || !seals_.empty();
   // A member whose disk hangs never learns of a seal.
-  if (used || (log_.applied().sealed() && now < chosen_at_ + electing::RestOptions::kAfterSeal))
-    NoteUse(now);
+  in_use_ =
+      used || (log_.applied().sealed() && now < chosen_at_ + electing::RestOptions::kAfterSeal);
+  if (in_use_) NoteUse(now);
   if (proposals_.chosen_to() > log_.chosen().slot) {
     output_.chosen = {{first_slot_, proposals_.chosen_to(), ballot_}};
   }

@@ -67,6 +67,7 @@ class ProposerCore {
   void Resign();
   void ResetBackoff() { backoff_.Reset(); }
   void SetWriteLatency(NodeId node, Duration latency);
+  void SetUnwatched(NodeId node, bool unwatched);
 
   // --- Clients, as ReplicaCore says ---
   void Append(Batch batch, electing::Token token, Instant now);
@@ -95,7 +96,7 @@ class ProposerCore {
   void PumpFlows(Instant now);
   // Somebody wants something of this loglet, or misses its leader.
   void NoteUse(Instant now);
-  // The silence that a leader announces now; 0: none.
+  // The silence that is due now; 0: none.
   Duration RestAt(Instant now) const {
     return state_ == State::kLeading ? rest_.value_or(options_.rest).At(now, used_at_)
                                      : Duration(0);
@@ -167,6 +168,7 @@ class ProposerCore {
   const Group& group_;
   const PaxosOptions& options_;
   std::optional<electing::RestOptions> rest_, next_rest_;
+  bool in_use_ = true;
   const ReplicaLog& log_;
   State state_ = State::kIdle;
   Ballot ballot_;

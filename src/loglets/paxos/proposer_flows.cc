@@ -4,6 +4,8 @@
 
 #include "loglets/paxos/proposer_core.h"
 
+#include "absl/container/inlined_vector.h"
+
 namespace vlog::loglets::paxos {
 namespace {
 
@@ -36,6 +38,12 @@ void ProposerCore::OnAccepted(size_t member, uint64_t tag, const StatusOr<Reply>
 void ProposerCore::SetWriteLatency(NodeId node, Duration latency) {
   for (size_t member = 0; member < flows_.size(); ++member) {
     if (group_.members[member].replica.node == node) flows_[member].SetWriteLatency(latency);
+  }
+}
+
+void ProposerCore::SetUnwatched(NodeId node, bool unwatched) {
+  for (size_t member = 0; member < flows_.size(); ++member) {
+    if (group_.members[member].replica.node == node) flows_[member].SetUnwatched(unwatched);
   }
 }
 
@@ -104,7 +112,7 @@ void ProposerCore::SendAccept(size_t member, std::vector<SlotEntry> entries,
   sent.round = round_;
   sent.announced = log_.chosen().slot;
   sent.beat = beat;
-  sent.rest = RestAt(now);
+  sent.rest = rest_.value_or(options_.rest).Announced(now, used_at_);
   Accept accept{ballot_, Announcement(member), std::move(entries), std::move(checkpoint),
                 sent.rest};
   uint64_t tag = next_tag_++;
@@ -155,7 +163,8 @@ Instant ProposerCore::BeatAt(size_t member) const {
   if (untold && (flow.idle() || distance > Duration(0))) {
     // Whoever seals waits for those that do not know it yet.
     Duration pause = log_.applied().sealed() ? Duration(0) : options_.announce;
-    at = std::min(at, chosen_at_ + pause);
+    const bool defers = flow.unwatched() && !flow.failing() && !log_.applied().sealed();
+    at = std::min(at, defers ? flow.last_sent() + on_nodes::kUnwatchedNotice : chosen_at_ + pause);
   }
   if (!untold || !log_.applied().sealed() || distance == Duration(0))
     at = std::max(at, flow.BeatRoomAt(distance));
@@ -164,7 +173,8 @@ Instant ProposerCore::BeatAt(size_t member) const {
 
 Duration ProposerCore::PauseOf(size_t member) const {
   const PeerFlow& flow = flows_[member];
-  return member == group_.self ? Duration(0) : flow.Pause(RestAt(flow.last_sent()));
+  if (member == group_.self) return Duration(0);
+  return flow.Pause(rest_.value_or(options_.rest).Taken(flow.last_sent(), used_at_, in_use_));
 }
 
 // Who does not answer is not tried more often than the others while the loglet rests.
@@ -185,7 +195,7 @@ bool ProposerCore::Retired(size_t member, Instant now) const {
 
 // When too few voters will have been heard of to get anything chosen or confirmed.
 Instant ProposerCore::QuorumLostAt(Instant now) const {
-  std::vector<Instant> heard;
+  absl::InlinedVector<Instant, 8> heard;
   for (size_t member = 0; member < flows_.size(); ++member) {
     if (!group_.members[member].votes) continue;
     heard.push_back(member == group_.self ? now : flows_[member].last_heard() + PauseOf(member));

@@ -91,9 +91,13 @@ FollowerFlow::Next FollowerFlow::Heartbeat(const Leader& leader, CallId call, In
 }
 
 Instant FollowerFlow::HeartbeatDue(const Leader& leader) const {
-  bool known = leader.log.state().TermAt(match_).has_value();
-  bool untold = known && commit_sent_ < std::min(leader.log.commit(), match_);
+  bool untold = commit_sent_ < std::min(leader.log.commit(), match_) &&
+                leader.log.state().TermAt(match_).has_value();
   Duration pause = std::max({options_.heartbeat, leader.heartbeat, Pause(leader)});
+  if (untold && unwatched_ && !leader.log.state().log().sealed()) {
+    pause = std::min(pause, on_nodes::kUnwatchedNotice);
+    untold = false;
+  }
   // Over a long distance entries are nearly always in flight, and readers must not wait for them.
   if (untold && leader.distance > Duration(0))
     pause = std::min(pause, beats_.Spacing(leader.distance));
@@ -117,7 +121,8 @@ Instant FollowerFlow::WorkDue(const Leader& leader) const {
 
 Duration FollowerFlow::Pause(const Leader& leader) const {
   bool silent = heard_at_ + options_.rest.after <= last_sent_;
-  return borne_.Pause(leader.rest.value_or(options_.rest).At(last_sent_, leader.used_at), silent);
+  const electing::RestOptions& rest = leader.rest ? *leader.rest : options_.rest;
+  return borne_.Pause(rest.Taken(last_sent_, leader.used_at, leader.in_use), silent);
 }
 
 Instant FollowerFlow::due(const Leader& leader) const {
@@ -132,7 +137,7 @@ Instant FollowerFlow::due(const Leader& leader) const {
 
 AppendRequest FollowerFlow::Begin(const Leader& leader, Index prev, Instant now) const {
   AppendRequest request;
-  request.rest = leader.rest.value_or(options_.rest).At(now, leader.used_at);
+  request.rest = leader.rest.value_or(options_.rest).Announced(now, leader.used_at);
   request.term = leader.term;
   request.prev = prev;
   if (prev > Index()) {

@@ -13,8 +13,8 @@
 #ifndef VLOG_LOGLETS_RAFT_FOLLOWER_FLOW_CORE_H_
 #define VLOG_LOGLETS_RAFT_FOLLOWER_FLOW_CORE_H_
 
+#include <boost/container/flat_map.hpp>
 #include <deque>
-#include <map>
 #include <optional>
 #include <variant>
 #include <vector>
@@ -66,6 +66,7 @@ class FollowerFlow {
     Duration heartbeat{0};  // if that is longer than the usual pause
     std::optional<electing::RestOptions> rest = {};
     Duration distance{0};
+    bool in_use = true;
   };
   // Where the next entries lie in the journal. OnLoaded() answers.
   struct Load {
@@ -103,6 +104,7 @@ class FollowerFlow {
   bool full() const { return refusals_ > 0; }
   void SetReportedFull(bool full) { reported_full_ = full; }
   void SetWriteLatency(Duration latency) { write_latency_ = latency; }
+  void SetUnwatched(bool unwatched) { unwatched_ = unwatched; }
   void SetDistance(Duration distance) { options_.distance = distance; }
   // And its node says that the disk is still full.
   bool stays_full() const { return full() && reported_full_; }
@@ -163,7 +165,7 @@ class FollowerFlow {
   Offset match_end_;  // of the records up to match_
   Index next_;
   std::optional<Offset> next_begin_;  // of the records from next_ on, if that is known
-  std::map<CallId, InFlight> in_flight_;
+  boost::container::flat_map<CallId, InFlight> in_flight_;
   size_t with_entries_ = 0;  // of them
   size_t heartbeats_ = 0;    // of them
   size_t bytes_ = 0;
@@ -183,6 +185,7 @@ class FollowerFlow {
   Instant refused_at_;
   bool reported_full_ = false;
   bool unreadable_ = false;
+  bool unwatched_ = false;
 
   // Read back from the journal for a follower that is far behind; begins at next_.
   std::optional<CallId> load_;

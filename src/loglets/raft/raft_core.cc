@@ -277,6 +277,12 @@ void RaftCore::SetWriteLatency(NodeId node, Duration latency) {
   }
 }
 
+void RaftCore::SetUnwatched(NodeId node, bool unwatched) {
+  for (auto& [replica, flow] : flows_) {
+    if (replica.node == node) flow.SetUnwatched(unwatched);
+  }
+}
+
 size_t RaftCore::bytes_in_memory() const {
   size_t bytes = log_.bytes_in_memory();
   for (const auto& [replica, flow] : flows_) bytes += flow.bytes_in_memory();

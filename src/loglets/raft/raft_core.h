@@ -99,6 +99,7 @@ class RaftCore {
   void Abdicate(Instant now);
   void SetFull(NodeId node, bool full);
   void SetWriteLatency(NodeId node, Duration latency);
+  void SetUnwatched(NodeId node, bool unwatched);
   void VoterReturned();
   void Persisted(Ticket ticket, Instant now);
   void Refused(Ticket ticket, Instant now);

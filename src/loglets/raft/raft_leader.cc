@@ -16,7 +16,8 @@ FollowerFlow::Leader RaftCore::View(const FollowerFlow& flow) const {
           sendable, rounds_.round(),
           urgent,   quiet,
           used_at_, options_.flow.heartbeat,
-          rest_,    options_.flow.distance};
+          rest_,    options_.flow.distance,
+          IsUsed()};
 }
 
 // Somebody waits, or something is not done yet. A follower whose disk hangs never learns of a seal.
@@ -57,7 +58,7 @@ void RaftCore::Pump(Instant now) {
 // Decides what a quorum has, if that ends in an entry of this term: an entry of an earlier one can
 // be on a majority and still be replaced (5.4.2, figure 8).
 void RaftCore::CountCopies() {
-  std::vector<uint64_t> copies = {log_.durable().value()};
+  consensus::PerMember copies = {log_.durable().value()};
   for (const auto& [replica, flow] : flows_) copies.push_back(flow.match().value());
   Index reached(*consensus::HighestReachedBy(copies, config_.commit_quorum));
   bool own_term = reached > log_.commit() && log_.state().TermAt(reached) == term();
@@ -86,7 +87,7 @@ void RaftCore::ConfirmRounds() {
   // Followers can commit SEAL before this disk has it, and the next segment may then have records.
   // A reply would still call the loglet open, so it waits until the committed entries are applied.
   if (log_.state().log().sealed() && log_.applied() < log_.commit()) return;
-  std::vector<uint64_t> rounds = {rounds_.round()};
+  consensus::PerMember rounds = {rounds_.round()};
   for (const auto& [replica, flow] : flows_) rounds.push_back(flow.acked_round());
   uint64_t confirmed = *consensus::HighestReachedBy(rounds, majority());
   for (const ReadRounds::Waiter& waiter : rounds_.Confirmed(confirmed)) {
@@ -100,7 +101,7 @@ void RaftCore::ConfirmRounds() {
 
 // Since when it is not known that a majority follows, although it should have answered.
 Instant RaftCore::QuorumHeardAt() const {
-  std::vector<uint64_t> heard = {static_cast<uint64_t>(Instant::Max().since_start().count())};
+  consensus::PerMember heard = {static_cast<uint64_t>(Instant::Max().since_start().count())};
   for (const auto& [replica, flow] : flows_) {
     Instant at = flow.heard_at() + flow.Pause(View(flow));
     heard.push_back(static_cast<uint64_t>(at.since_start().count()));

@@ -48,6 +48,7 @@ class RaftReplica final : public ReplicaCore {
   void SetWriteLatency(NodeId node, Duration latency) override {
     core_.SetWriteLatency(node, latency);
   }
+  void SetUnwatched(NodeId node, bool unwatched) override { core_.SetUnwatched(node, unwatched); }
   void VoterReturned() override { core_.VoterReturned(); }
   uint64_t progress() const override { return core_.progress(); }
   void Persisted(Ticket ticket, Instant now) override { core_.Persisted(ticket, now); }

@@ -129,6 +129,18 @@ void LogServerCore::Step(const TailRequest& request, ReplyTo to) {
   if (!Admit(request.disk, to)) return;
   waiters_.push_back({to, request.wait, request.beyond});
   AnswerWaiters();
+  if (!waiters_.empty() && request.wait == WaitFor::kKnown) Prompt();
+}
+
+void LogServerCore::SetFollowed(bool followed) {
+  followed_ = followed;
+  if (followed) Prompt();
+}
+
+// The replies to later stores tell of the reader by themselves.
+void LogServerCore::Prompt() {
+  const bool untold = durable_.durable_tail() > durable_.known_tail() && !durable_.sealed();
+  if (untold && std::exchange(said_unwatched_, false)) output_.prompt = sequencer_->node;
 }
 
 ReadReply LogServerCore::Plan(const ReadRequest& request) const {
@@ -290,8 +302,12 @@ void LogServerCore::AnswerStores() {
     bool writing = backlogged_ && !in_flight_.empty() &&
                    std::min(pending.until, journaled_) > durable_.journal_end();
     bool durable = !writing && pending.until <= durable_.durable_tail();
-    if (durable) Send(pending.to, durable_.sealed() ? ServerCode::kSealed : pending.code);
-    return durable;
+    if (!durable) return false;
+    Send(pending.to, durable_.sealed() ? ServerCode::kSealed : pending.code);
+    ServerWord& word = output_.send.back().word;
+    word.unwatched = !word.waiters;
+    said_unwatched_ = said_unwatched_ || word.unwatched;
+    return true;
   });
 }
 

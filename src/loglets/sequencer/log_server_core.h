@@ -49,6 +49,7 @@ class LogServerCore {
   struct Output {
     std::vector<Persist> persist;  // to the journal, in this order
     std::vector<Reply> send;
+    NodeId prompt;  // not 0: the sequencer on this node should send its known tail now
   };
   Output TakeOutput() { return std::exchange(output_, {}); }
 
@@ -59,7 +60,7 @@ class LogServerCore {
   // sequencer's window then bounds what waits for the disk.
   void SetBacklogged(bool backlogged) { backlogged_ = backlogged; }
   // Subscribers wait for the known tail to grow.
-  void SetFollowed(bool followed) { followed_ = followed; }
+  void SetFollowed(bool followed);
   void Step(SealRequest request, ReplyTo to);
   void Step(RepairRequest request, ReplyTo to);
   void Step(const TrimRequest& request, ReplyTo to);
@@ -130,6 +131,7 @@ class LogServerCore {
   void EnsureSeal(const std::string& proposal);
   void AnswerStores();
   void AnswerWaiters();
+  void Prompt();
   bool OnlyAwaitsSync() const;
   void Send(ReplyTo to, ServerCode code) { output_.send.push_back({to, Word(code)}); }
   bool sealing() const { return durable_.sealed() || seal_.has_value(); }
@@ -147,6 +149,7 @@ class LogServerCore {
   bool refusing_ = false;                 // data was refused and some is still on its way
   bool backlogged_ = false;
   bool followed_ = false;
+  bool said_unwatched_ = false;  // since the last prompt
   Ticket next_ticket_ = 1;
 
   std::optional<Instant> heard_at_;

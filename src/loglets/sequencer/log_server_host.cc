@@ -147,6 +147,15 @@ void LogServerHost::Serve(const rpc::Request& in, StatusOr<Addressed<Request>> r
   if (loglet->forgettable()) ForgetIfEmpty(request->loglet);
 }
 
+bool LogServerHost::StoreOwn(const LogletId& id, StoreRequest* request, TellWord tell) {
+  const auto known = loglets_.find(id);
+  if (known == loglets_.end() || !Ready(id, /*served=*/true).ok() || IsVacant(id) ||
+      !context_.dispatcher.PassGates(kStoreRowMethod, /*has_payload=*/true).ok())
+    return false;
+  std::shared_ptr(known->second)->StoreOwn(std::move(*request), std::move(tell));
+  return true;
+}
+
 void LogServerHost::ServeCopy(const rpc::Request& in, rpc::Responder respond) {
   StatusOr<Addressed<RepairRequest>> request = DecodeRepair(in.header, in.payload);
   if (!request.ok()) return respond(request.status());
@@ -292,12 +301,12 @@ void LogServerHost::DropDead(const std::string& log) {
   }
 }
 
-std::vector<HostedLoglet> LogServerHost::Loglets() const {
+std::vector<HostedLoglet> LogServerHost::Loglets(const std::string& log) const {
   std::vector<HostedLoglet> hosted;
-  for (const auto& [id, stream] : context_.journal.streams().streams()) {
+  for (const storage::Stream* stream : context_.journal.streams().EndingWith(log)) {
     if (stream->kind != kLogServerStreamKind) continue;
     LogletId loglet = ParseLogServerStreamKey(stream->key);
-    if (dead().Contains(loglet)) continue;
+    if (dead().Contains(loglet) || (!log.empty() && loglet.log != log)) continue;
     auto served = loglets_.find(loglet);
     const LogServerState& state = served != loglets_.end()
                                       ? served->second->core().durable()

@@ -40,8 +40,11 @@ class LogServerHost {
   // As KindHost::Vacate().
   Task<Status> Vacate(LogletId id, Task<Status> release);
   const DeadSegments& dead() const { return tombstones_.dead(); }
-  // Those that the journal has.
-  std::vector<HostedLoglet> Loglets() const;
+  // As ServedLoglet::StoreOwn(). False: the request is untouched, and needs a call, which creates
+  // the replica or gets the refusal.
+  bool StoreOwn(const LogletId& id, StoreRequest* request, TellWord tell);
+  // Those that the journal has, of that log or of all.
+  std::vector<HostedLoglet> Loglets(const std::string& log = "") const;
   // That are in memory.
   size_t objects() const { return loglets_.size(); }
 

@@ -121,6 +121,7 @@ struct ServerWord {
   bool restarted = false;
   bool clean_start = false;  // its node was shut down in good order before that start
   uint64_t bytes = 0;        // as Inventory's
+  bool unwatched = false;    // to a store: see on_nodes::kUnwatchedNotice
   bool exact() const { return possible_tail == durable_tail; }
   bool possible() const {
     return std::max({durable_tail, possible_tail, known_tail, holds_from, trim}) <= kHighestTail;

@@ -33,6 +33,8 @@ SequencerCore::SequencerCore(Params params, SequencerOptions options)
       seal_sent_(params_.replica_count()) {
   VLOG_CHECK(Validate(params_).ok(), "a sequencer works with valid parameters");
   if (params_.routed()) PumpRoutes(Instant());
+  if (params_.routed() || params_.owned()) return;
+  for (ServerFlowCore& flow : flows_) flow.TakePrompts();
 }
 
 // ---- appends ----

@@ -78,6 +78,7 @@ class SequencerCore {
     size_t server;
     RequestId id;
     StoreRequest request;
+    bool with_records = !request.batches.empty();  // also once they were moved out
   };
   struct Seal {  // on the same connection, behind all that was sent there
     size_t server;
@@ -125,6 +126,8 @@ class SequencerCore {
   void Welcomed(size_t server, Instant now) { flows_[server].Welcomed(now); }
   void Disconnected(size_t server, Instant now);
   void OnStoreReply(size_t server, RequestId id, const ServerWord& word, Instant now);
+  // A reader has begun to wait at that server. REQUIRES: Tick() follows.
+  void Prompted(size_t server) { flows_[server].Prompted(); }
   void OnSealReply(size_t server, const ServerWord& word, Instant now);
   // What a server answered to a store of the protocol, on any connection.
   void OnRoutedWord(size_t server, const ServerWord& word, Instant now);

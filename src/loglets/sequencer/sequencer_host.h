@@ -45,14 +45,14 @@ class SequencerHost final : public SequencerOwner {
                 Replicators protocols = {});
   ~SequencerHost() override;
 
-  void Start();
+  void Start(SequencerLife::OwnStore own_store = nullptr);
   // Takes nothing more, answers what has arrived or gives it up after a bound.
   Task<void> Stop();
   // After the drop was made durable.
   void Forget(const std::string& log, SegmentIndex from, SegmentIndex to);
   // As KindHost::Forget().
   void Forget(const LogletId& id);
-  std::vector<HostedLoglet> Loglets() const;
+  std::vector<HostedLoglet> Loglets(const std::string& log = "") const;  // "": of all logs
   // Fills in the laggards, and whether a sequencer has given up.
   void TellStalls(on_nodes::NodeAnswer* answer) const;
 
@@ -61,6 +61,7 @@ class SequencerHost final : public SequencerOwner {
   void Order(const rpc::Request& in, SequencerRequest request, rpc::Responder respond);
   void Fetch(rpc::Request in, rpc::Responder respond);
   void Relay(const rpc::Request& in, rpc::Responder respond);
+  void Prompt(const rpc::Request& in, rpc::Responder respond);
   void HandOver(rpc::Request in, rpc::Responder respond);
   void Prepare(rpc::Request in, rpc::Responder respond);
   void Reach(rpc::Request in, rpc::Responder respond);
@@ -81,6 +82,7 @@ class SequencerHost final : public SequencerOwner {
 
   HostContext context_;
   std::function<const DeadSegments&()> dead_;
+  SequencerLife::OwnStore own_store_;
   const SequencerOptions options_;
   const SequencerTiming timing_;
   SequencerLives lives_;

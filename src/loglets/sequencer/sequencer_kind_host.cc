@@ -22,7 +22,7 @@ class SequencerKindHost final : public KindHost {
 
   Task<Status> Start() override {
     log_servers_.Start([this](on_nodes::NodeAnswer* answer) { sequencers_.TellStalls(answer); });
-    sequencers_.Start();
+    sequencers_.Start(std::bind_front(&LogServerHost::StoreOwn, &log_servers_));
     co_return absl::OkStatus();
   }
 
@@ -48,9 +48,10 @@ class SequencerKindHost final : public KindHost {
     return log_servers_.Vacate(std::move(id), std::move(release));
   }
 
-  std::vector<HostedLoglet> Loglets() const override {
-    std::vector<HostedLoglet> all = log_servers_.Loglets();
-    for (HostedLoglet& hosted : sequencers_.Loglets()) {
+  std::vector<HostedLoglet> Loglets() const override { return LogletsOf(""); }
+  std::vector<HostedLoglet> LogletsOf(const std::string& log) const override {
+    std::vector<HostedLoglet> all = log_servers_.Loglets(log);
+    for (HostedLoglet& hosted : sequencers_.Loglets(log)) {
       hosted.stored = false;
       all.push_back(std::move(hosted));
     }

@@ -236,8 +236,12 @@ void SequencerLife::Settle() {
   // One that has stopped and told everybody is silent: servers notice that it is gone.
   bool silent = finished() && output.appended.empty() && output.handed_over.empty();
   const auto send_stores = [&](bool with_records) {
-    for (SequencerCore::Store& store : output.stores) {
-      if (!silent && store.request.batches.empty() != with_records) Send(store);
+    // The other nodes go first, so that their disks work while this one does.
+    for (const bool own : {false, true}) {
+      for (SequencerCore::Store& store : output.stores) {
+        if (!silent && store.with_records == with_records && IsOwn(store.server) == own)
+          Send(store);
+      }
     }
     for (StoreRequest& store : output.routed) {
       if (!silent && store.batches.empty() != with_records) route_(store);

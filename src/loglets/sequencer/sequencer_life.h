@@ -19,6 +19,7 @@
 #include "loglets/open_questions.h"
 #include "loglets/sequencer/pull.h"
 #include "loglets/sequencer/sequencer_core.h"
+#include "loglets/sequencer/served_loglet.h"
 #include "loglets/sequencer/wire.h"
 
 namespace vlog::loglets::sequencer {
@@ -86,6 +87,10 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
     route_ = std::move(route);
     core_.ShareCommitBound(bound);
   }
+  // Its stores for this node's log server take that way, unless it returns false.
+  using OwnStore = std::function<bool(const LogletId&, StoreRequest*, TellWord)>;
+  void LetStoreDirectly(OwnStore store) { own_store_ = std::move(store); }
+  void Prompted(NodeId node);
   void OnRoutedWord(size_t server, const ServerWord& word);
   // Connects to the log servers now.
   void Start();
@@ -121,12 +126,14 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
     bool up = false;
     bool heard = false;  // since the last Beat()
     bool beating = false;
+    size_t calls = 0;                   // without a reply
     std::array<bool, 2> retrying = {};  // for an append, and in the background
 
     std::shared_ptr<rpc::Channel> channel;
     std::shared_ptr<PullLink> pull;  // null: calls are pushed
 
     void Start(rpc::Call call, rpc::CallDone done) {
+      ++calls;
       if (pull != nullptr) return pull->Start(std::move(call), std::move(done));
       channel->Start(std::move(call), std::move(done));
     }
@@ -157,7 +164,11 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   void ShowTo(env::Inspector& inspector);
   void SettleSoon();
   void Settle();
-  void Send(const SequencerCore::Store& store);
+  void Send(SequencerCore::Store& store);
+  bool IsOwn(size_t server) const {
+    return core_.params().replicas[server].node == peers_.identity().node;
+  }
+  bool StoreDirectly(SequencerCore::Store& store);
   void Send(SequencerCore::Seal seal);
   rpc::Call CallTo(size_t server, rpc::Method method, rpc::Message message) const;
   rpc::Call Aimed(size_t server, rpc::Call call) const;
@@ -199,6 +210,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   std::optional<Instant> welcomed_at_;  // by W log servers
   std::optional<CacheBudget::Account> cache_;
   std::function<void(StoreRequest)> route_;
+  OwnStore own_store_;
   bool shown_ = false;  // to the inspector, as the leader
   bool started_ = false;
   bool ended_ = false;

@@ -5,6 +5,7 @@
 
 #include "env/inspector.h"
 #include "loglets/on_nodes/feed.h"
+#include "loglets/on_nodes/notice_window.h"
 
 namespace vlog::loglets::sequencer {
 namespace {
@@ -92,9 +93,26 @@ bool ServedLoglet::Fits(const std::vector<PlacedBatch>& batches) const {
 
 void ServedLoglet::Store(StoreRequest request, rpc::Responder respond) {
   if (!Fits(request.batches)) return respond(Encode(Now(core_.Word(ServerCode::kMalformed))));
+  TakeStore(std::move(request), Expect(std::move(respond)));
+}
+
+void ServedLoglet::StoreOwn(StoreRequest request, TellWord tell) {
+  asked_[next_reply_].tell = std::move(tell);
+  TakeStore(std::move(request), next_reply_++);
+}
+
+void ServedLoglet::TakeStore(StoreRequest request, ReplyTo to) {
   core_.SetBacklogged(context_->journal.backlogged());
-  core_.Step(std::move(request), Expect(std::move(respond)), context_->env.scheduler().Now());
+  core_.Step(std::move(request), to, context_->env.scheduler().Now());
   Flush();
+}
+
+// If the prompt is lost, the reader waits for the sequencer's next heartbeat.
+void ServedLoglet::Prompt(NodeId sequencer) {
+  rpc::Call call(kPromptMethod, Encode(id_, context_->disk).header, rpc::Payload(),
+                 context_->env.scheduler().Now() + on_nodes::kUnwatchedNotice);
+  context_->peers.Start(sequencer, rpc::Lane::kControl, std::move(call),
+                        [](const StatusOr<rpc::Reply>&) {});
 }
 
 void ServedLoglet::Seal(SealRequest request, rpc::Responder respond) {
@@ -168,6 +186,7 @@ void ServedLoglet::Flush(storage::EntryClass small) {
   if (env::Inspector* inspector = context_->env.inspector()) inspector->Check(core_);
   for (LogServerCore::Persist& persist : output.persist) Persist(std::move(persist), small);
   for (const LogServerCore::Reply& reply : output.send) Answer(reply);
+  if (output.prompt != NodeId()) Prompt(output.prompt);
   if (const auto feed = feed_.lock()) feed->Changed();
 }
 
@@ -233,6 +252,7 @@ void ServedLoglet::Answer(const LogServerCore::Reply& reply) {
     inspector->OnPromised(SealerOf(*context_, id_), SealPromise(true),
                           SealPromise(StateOf(context_->journal, id_).sealed()));
   }
+  if (asked.tell) return asked.tell(word);
   bool has_more = asked.send_held && word.code == ServerCode::kOk && word.sealed &&
                   word.durable_tail > word.known_tail;
   if (has_more) {
@@ -326,75 +346,8 @@ std::vector<StoredBatch> ServedLoglet::BatchesOf(const storage::Entry& entry) co
 void ServedLoglet::SetFeed(const std::shared_ptr<on_nodes::Feed>& feed) {
   feed_ = feed;
   core_.SetFollowed(feed != nullptr);
+  if (feed != nullptr) Flush();
   if (!gone_ && forgettable() && context_->forget) context_->forget(id_);
-}
-
-// ---- patches ----
-
-Holdings ServedLoglet::Held() const {
-  const storage::StreamTable& streams = context_->journal.streams();
-  std::vector<Remains> all;
-  if (streams.Find(stream_) != nullptr) all.push_back(RemainsOf(stream_, &core_.durable()));
-  on_nodes::AddPatchRemains(streams, id_, &all);
-  return HoldingsOf(streams, all);
-}
-
-storage::RangeSet ServedLoglet::Missing(const Holdings& held) const {
-  storage::RangeSet missing;
-  missing.Add(core_.durable().trim(), core_.durable().durable_tail().value());
-  missing.Remove(held.intact);
-  return missing;
-}
-
-Task<StatusOr<ReadReply>> ServedLoglet::ReadPatches(ReadRequest request, StatusOr<ReadReply> main) {
-  auto batches = co_await context_->patches.Read(id_, request.from, request.to, request.max_bytes,
-                                                 request.uncached);
-  ReadReply reply = core_.Plan(request);  // it may have been trimmed or dropped meanwhile
-  if (reply.code != ReadCode::kLacks && reply.code != ReadCode::kBatches) co_return reply;
-  VLOG_CO_RETURN_IF_ERROR(batches);
-  if (batches->empty()) {
-    if (main.ok())
-      main->next = std::min(main->next, context_->patches.NextAfter(id_, request.from));
-    co_return std::move(main);
-  }
-  reply.code = ReadCode::kBatches;
-  reply.word = Now(reply.word).word;
-  reply.next = batches->back().end();
-  reply.batches = *std::move(batches);
-  co_return reply;
-}
-
-void ServedLoglet::Patch(RepairRequest request, rpc::Responder respond) {
-  const std::vector<PlacedBatch>& batches = request.batches;
-  bool valid = request.disk == context_->disk && core_.durable().seal_recorded() && Fits(batches);
-  for (size_t i = 0; i < batches.size(); ++i) {
-    bool follows = i == 0 || batches[i].first == batches[i - 1].end();
-    valid = valid && follows && batches[i].end() > batches[i].first &&
-            ValidateBatch(batches[i].batch).ok();
-  }
-  if (!valid)
-    return respond(
-        absl::InvalidArgumentError("invalid repair data for this replica: bad batches, wrong disk "
-                                   "ID, or the replica is not sealed"));
-  context_->tasks.Spawn(AnswerPatch(shared_from_this(), std::move(request), std::move(respond)));
-}
-
-Task<void> ServedLoglet::AnswerPatch(std::shared_ptr<ServedLoglet> self, RepairRequest request,
-                                     rpc::Responder respond) {
-  if (self->gone_) request.batches.clear();
-  self->patched_ = true;
-  storage::RangeSet missing = self->Missing(self->Held());
-  Status stored = co_await self->context_->patches.Store(self->id_, std::move(missing),
-                                                         std::move(request.batches));
-  if (!stored.ok()) {
-    respond(stored);
-    co_return;
-  }
-  ReadReply reply;
-  reply.code = self->gone_ ? ReadCode::kWrongDisk : ReadCode::kLacks;
-  reply.word = self->Now(self->core_.Word()).word;
-  reply.next = Offset(self->Missing(self->Held()).NextInside(request.known_tail.value()));
-  respond(Encode(reply));
 }
 
 }  // namespace vlog::loglets::sequencer

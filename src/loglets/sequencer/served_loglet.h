@@ -22,6 +22,7 @@ struct ServingContext {
   explicit ServingContext(const HostContext& host)
       : env(host.env),
         journal(host.journal),
+        peers(host.peers),
         node(host.peers.identity().node),
         disk(host.peers.identity().disk),
         patches(host.env.scheduler(), host.journal),
@@ -29,6 +30,7 @@ struct ServingContext {
 
   env::Env& env;
   storage::Journal& journal;
+  rpc::Peers& peers;
   const NodeId node;
   const DiskId disk;
   on_nodes::Patches patches;
@@ -37,6 +39,9 @@ struct ServingContext {
   // Lets go of a loglet that became forgettable while nobody asked for it. May be null.
   std::function<void(const LogletId&)> forget;
 };
+
+// Takes the answer to a store of this node's own sequencer.
+using TellWord = absl::AnyInvocable<void(const ServerWord&)>;
 
 // Each request gets one answer, later or inside the call. After the journal has stopped for good
 // none comes any more: the node stops.
@@ -52,6 +57,8 @@ class ServedLoglet : public on_nodes::FeedSource,
   void Recover(bool new_for_sure);
 
   void Store(StoreRequest request, rpc::Responder respond);
+  // The same without a message. REQUIRES: the batches fit the journal.
+  void StoreOwn(StoreRequest request, TellWord tell);
   void Seal(SealRequest request, rpc::Responder respond);
   // The same for a client, who may want to trim: on a full disk it has room that nodes have not.
   void SealForClient(SealRequest request, rpc::Responder respond);
@@ -81,8 +88,11 @@ class ServedLoglet : public on_nodes::FeedSource,
     rpc::Responder respond;
     bool send_held = false;    // with the answer: what is not known to be committed
     async::TimerId timer = 0;  // ends a wait
+    TellWord tell;             // instead of `respond`
   };
   ReplyTo Expect(rpc::Responder respond, bool send_held = false);
+  void TakeStore(StoreRequest request, ReplyTo to);
+  void Prompt(NodeId sequencer);
   // `small`: what its entries are that are no data.
   void Flush(storage::EntryClass small = storage::EntryClass::kControl);
   void Persist(LogServerCore::Persist persist, storage::EntryClass small);

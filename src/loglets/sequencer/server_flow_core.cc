@@ -71,7 +71,7 @@ std::optional<ServerFlowCore::Request> ServerFlowCore::Next(BatchLogCore& log, I
   }
   // On a local network a known tail is pushed one at a time; what follows it carries the next.
   Offset known = std::min(log.committed(), next_);
-  bool push = waiters_ && known > known_sent_;
+  bool push = (waiters_ || known_sent_ < prompted_to_) && known > known_sent_;
   if (const Instant opens = pushes_.OpensAt(in_flight_.size() - with_batches_, distance_);
       push && now < opens) {
     push_at_ = opens;
@@ -147,6 +147,7 @@ void ServerFlowCore::OnWord(const ServerWord& word, Offset assigned) {
     return;
   }
   waiters_ = word.waiters;
+  unwatched_ = word.unwatched && takes_prompts_;
   lacks_newest_ =
       word.holds_from >= word.durable_tail && word.durable_tail > word.trim && !word.syncing_from;
   if (word.sealed && state_ != State::kLost) state_ = State::kSealed;
@@ -215,8 +216,10 @@ Instant ServerFlowCore::next_beat() const {
   const Duration idle = last_sent_ - last_news_;
   // A server that has all records and knows the tail has nothing to learn or to report.
   const bool current = !route_lag_ && std::min(known_sent_, acked_) >= next_;
-  const Duration least =
-      current ? std::min(kQuietHeartbeat, options_.rarest_heartbeat) : options_.heartbeat;
+  // Over a long distance, a prompt would cost the reader a round trip.
+  const bool defers = unwatched_ && acked_ >= next_ && distance_ == Duration(0);
+  Duration least = defers ? on_nodes::kUnwatchedNotice : options_.heartbeat;
+  least = std::min(current ? kQuietHeartbeat : least, options_.rarest_heartbeat);
   const Duration pause =
       std::clamp(idle > 4 * options_.heartbeat ? 4 * idle : idle, least, options_.rarest_heartbeat);
   Instant beat = last_sent_ + pause;

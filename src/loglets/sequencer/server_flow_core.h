@@ -11,8 +11,8 @@
 #ifndef VLOG_LOGLETS_SEQUENCER_SERVER_FLOW_CORE_H_
 #define VLOG_LOGLETS_SEQUENCER_SERVER_FLOW_CORE_H_
 
+#include <boost/container/flat_map.hpp>
 #include <cstdint>
-#include <map>
 #include <optional>
 
 #include "base/send_window.h"
@@ -56,6 +56,11 @@ class ServerFlowCore {
   }
   // Puts the notices on the grid of all loglets, so that they share a wake-up and a request.
   void AlignNotices(bool aligned) { aligned_ = aligned; }
+
+  // The server can reach this sequencer, so it gets notices only while a reader waits there.
+  void TakePrompts() { takes_prompts_ = true; }
+  // A reader has begun to wait at the server. Replies that deny it may still arrive.
+  void Prompted() { prompted_to_ = next_; }
 
   // A new connection; answers that come from older ones are not passed on. A lost one.
   void Connected(Instant now);
@@ -129,7 +134,7 @@ class ServerFlowCore {
   Offset acked_;       // durable on this server
   Offset next_;        // everything below was sent on this connection or need not be sent
   Offset known_sent_;  // on this connection
-  std::map<RequestId, InFlight> in_flight_;
+  boost::container::flat_map<RequestId, InFlight> in_flight_;
   size_t with_batches_ = 0;  // of them
   size_t bytes_ = 0;
   RequestId next_id_ = 1;
@@ -142,6 +147,9 @@ class ServerFlowCore {
   on_nodes::NoticeRide ride_;
   Instant push_at_ = Instant::Max();
   bool waiters_ = false;  // at the server
+  bool takes_prompts_ = false;
+  bool unwatched_ = false;  // the server has promised a prompt
+  Offset prompted_to_;
   bool full_ = false;
   bool lacks_newest_ = false;
   Offset stored_;

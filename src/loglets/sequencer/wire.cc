@@ -73,8 +73,9 @@ void Put(const ServerWord& word, pb::ServerReply* out) {
   out->set_known_tail(word.known_tail.value());
   out->set_holds_from(word.holds_from.value());
   out->set_trim(word.trim.value());
-  out->set_proposal(word.proposal);
+  if (!word.proposal.empty()) out->set_proposal(word.proposal);
   out->set_waiters(word.waiters);
+  out->set_unwatched(word.unwatched);
   out->set_clean_start(word.clean_start);
   if (word.corrupt_at) out->set_corrupt_at(word.corrupt_at->value());
   out->set_stored_bytes(word.bytes);
@@ -91,6 +92,7 @@ ServerWord GetWord(const pb::ServerReply& in) {
   word.trim = Offset(in.trim());
   word.proposal = in.proposal();
   word.waiters = in.waiters();
+  word.unwatched = in.unwatched();
   word.clean_start = in.clean_start();
   if (in.has_corrupt_at()) word.corrupt_at = Offset(in.corrupt_at());
   word.bytes = in.stored_bytes();
@@ -290,7 +292,7 @@ rpc::Message Encode(const SequencerRequest& request) {
   pb::SequencerRequest out;
   on_nodes::Put(request.loglet, out.mutable_loglet());
   out.set_params(request.params);
-  out.set_proposal(request.proposal);
+  if (!request.proposal.empty()) out.set_proposal(request.proposal);
   rpc::Payload payload;
   if (!request.batches.empty()) {
     std::string* rows = out.mutable_batches()->mutable_rows();
@@ -313,7 +315,7 @@ StatusOr<SequencerRequest> GetRequest(pb::SequencerRequest* in) {
   SequencerRequest request;
   request.loglet = *std::move(loglet);
   request.params = std::move(*in->mutable_params());
-  request.proposal = std::move(*in->mutable_proposal());
+  request.proposal = in->proposal();
   return request;
 }
 
@@ -348,7 +350,7 @@ rpc::Message Encode(const SequencerAnswer& answer) {
   pb::SequencerReply out;
   out.set_offset(answer.offset.value());
   out.set_committed(answer.committed.value());
-  out.set_proposal(answer.proposal);
+  if (!answer.proposal.empty()) out.set_proposal(answer.proposal);
   return rpc::Message(out.SerializeAsString());
 }
 

@@ -46,6 +46,8 @@ inline constexpr rpc::Method kAppendAtMethod = rpc::kSequencerBase + 5;
 inline constexpr rpc::Method kFetchMethod = rpc::kSequencerBase + 6;
 // Between the members of a protocol; see router.h.
 inline constexpr rpc::Method kRouteMethod = rpc::kSequencerBase + 7;
+// From a log server at which a reader has begun to wait. The request is as that of a welcome.
+inline constexpr rpc::Method kPromptMethod = rpc::kSequencerBase + 8;
 
 using on_nodes::kMaxProposalBytes;
 // Bodies in one answer to a read, whatever the reader asks for; one larger batch goes alone.

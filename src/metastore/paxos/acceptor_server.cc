@@ -331,12 +331,15 @@ Task<StatusOr<rpc::Message>> AcceptorServer::Watch(rpc::Request request) {
   co_return EncodeWatchResult(result);
 }
 
-Task<StatusOr<rpc::Message>> AcceptorServer::Info(rpc::Request) {
+Task<StatusOr<rpc::Message>> AcceptorServer::Info(rpc::Request request) {
+  constexpr size_t kSmallDirectory = 16 << 10;  // costs less than another round trip
   if (!core().formatted()) co_return absl::UnavailableError("this node belongs to no cluster yet");
   NodeInfo info;
   info.record = record();
   info.directory_version = core().version(kDirectoryLog);
   info.directory = core().chosen(kDirectoryLog);
+  if (info.directory.size() > kSmallDirectory && IsBriefInfoCall(request.header))
+    info.directory = Bytes();
   info.lost_votes = !core().votes();
   if (options_.protocols) info.protocols = options_.protocols();
   co_return EncodeNodeInfo(info);

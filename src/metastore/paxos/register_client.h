@@ -120,9 +120,11 @@ class RunningOperation : public std::enable_shared_from_this<RunningOperation> {
 };
 
 // Asks these nodes, on these disks (0: on any), who they are and what they know. Returns once
-// `enough` have answered, all have answered or refused, or after `wait`.
+// `enough` have answered, all have answered or refused, or after `wait`. `brief`: see
+// EncodeInfoCall().
 Task<std::vector<NodeInfo>> AskNodes(std::shared_ptr<RegisterContext> context,
-                                     std::vector<Replica> nodes, size_t enough, Duration wait);
+                                     std::vector<Replica> nodes, size_t enough, Duration wait,
+                                     bool brief = true);
 
 // What one watch on a register has heard so far.
 struct News {

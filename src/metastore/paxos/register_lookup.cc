@@ -21,12 +21,23 @@ Task<Status> PaxosMetastore::Join(Instant deadline) {
   for (env::Retry retry(env_);;) {
     Duration wait = std::min(context_->timing().call_timeout, deadline - env_.scheduler().Now());
     std::vector<NodeInfo> infos = co_await AskNodes(context_, seeds, enough, wait);
-    if (context_->closed) co_return absl::CancelledError("the metastore is closed");
     Status refused;
-    for (const NodeInfo& info : infos) {
-      Status taken = TakeInfo(info);
+    std::erase_if(infos, [&](const NodeInfo& info) {
+      const Status taken = TakeInfo(info);
       if (!taken.ok()) refused = taken;
+      return !taken.ok() || !info.lacks_directory();
+    });
+    // A large directory is fetched from one node, the first that has the newest.
+    std::ranges::stable_sort(infos, std::greater(), &NodeInfo::directory_version);
+    for (const NodeInfo& info : infos) {
+      const auto known = known_.find(kDirectoryLog);
+      if (known != known_.end() && known->second.version >= info.directory_version) break;
+      const std::vector<Replica> one(1, info.record.self);
+      wait = std::min(wait, deadline - env_.scheduler().Now());
+      const std::vector<NodeInfo> whole = co_await AskNodes(context_, one, 1, wait, false);
+      if (!whole.empty()) refused.Update(TakeInfo(whole.front()));
     }
+    if (context_->closed) co_return absl::CancelledError("the metastore is closed");
     if (!first_acceptors_.empty() && known_.contains(kDirectoryLog)) co_return absl::OkStatus();
     VLOG_CO_RETURN_IF_ERROR(refused);
     Status slept = co_await retry.Pause(deadline);
@@ -58,6 +69,7 @@ Status PaxosMetastore::TakeInfo(const NodeInfo& info) {
                                             " of the log catalog, which is implausibly high"));
   }
   first_acceptors_ = info.record.acceptors;
+  if (info.lacks_directory()) return absl::OkStatus();
   Chosen directory = Bootstrap(first_acceptors_);
   if (info.directory_version != Version()) {
     StatusOr<RegisterValue> value = DecodeRegisterValue(info.directory.view());

@@ -151,6 +151,17 @@ StatusOr<WatchResult> DecodeWatchResult(const std::string& header, const Bytes& 
   return result;
 }
 
+std::string EncodeInfoCall(bool brief) {
+  pb::InfoRequest out;
+  out.set_brief(brief);
+  return out.SerializeAsString();
+}
+
+bool IsBriefInfoCall(const std::string& header) {
+  pb::InfoRequest in;
+  return in.ParseFromString(header) && in.brief();
+}
+
 rpc::Message EncodeNodeInfo(const NodeInfo& info) {
   pb::InfoReply out;
   out.set_cluster(info.record.cluster.value());

@@ -44,12 +44,19 @@ struct NodeInfo {
   bool lost_votes = false;  // its acceptor lost entries: it never votes again
   // The newest that each disk spoke, as far as the node remembers.
   std::map<Replica, Protocol> protocols = {};
+
+  [[nodiscard]] bool lacks_directory() const {
+    return directory_version != Version() && directory.empty();
+  }
 };
 
 rpc::Message EncodeVoteCall(const VoteCall& call);
 rpc::Message EncodeVoteReply(const RegisterReply& reply);
 rpc::Message EncodeWatchCall(const WatchCall& call);
 rpc::Message EncodeWatchResult(const WatchResult& result);
+// `brief`: the reply leaves a large directory out.
+std::string EncodeInfoCall(bool brief);
+bool IsBriefInfoCall(const std::string& header);
 rpc::Message EncodeNodeInfo(const NodeInfo& info);
 
 // kInvalidArgument: not what this version understands.
