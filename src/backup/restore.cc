@@ -188,7 +188,7 @@ Task<StatusOr<server::NodeIdentity>> Restore(env::Env* target, std::shared_ptr<e
   auto lacks = co_await storage::StateFile::Open(*backup, kIncompleteFile, env::OpenMode::kRead);
   if (lacks.ok()) backup->Warn("this backup is INCOMPLETE, because it lacks " + (*lacks)->value());
   manifest->cursors_may_lead = manifest->cursors_may_lead || lacks.ok();
-  std::ranges::stable_partition(manifest->logs, OfCursor);
+  std::stable_partition(manifest->logs.begin(), manifest->logs.end(), OfCursor);
   embedded::DirectoryOptions options;
   options.access = embedded::DirectoryOptions::Access::kRead;
   auto directory = co_await embedded::Directory::OpenOn(std::move(backup), options);

@@ -213,7 +213,7 @@ Task<StatusOr<RehomeResult>> RehomeOnce(Cluster& cluster, RehomeOptions options,
   };
   async::Scheduler* const scheduler = &cluster.env().scheduler();
   if (small > loglets::kSmallMovesAtOnce && !options.dry_run) {
-    std::ranges::stable_partition(misplaced, IsSmall);
+    std::stable_partition(misplaced.begin(), misplaced.end(), IsSmall);
     co_await async::ForEach(scheduler, small, loglets::kSmallMovesAtOnce, move);
     first = small;
   }

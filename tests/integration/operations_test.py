@@ -331,6 +331,9 @@ class Operations(fixture.Cluster):
         self.append("a", 3)
         poll(lambda: all(c["lag"] == 0 for c in self.log_status("a")["copies"]),
              lambda: "a copy stays behind: %s" % self.log_status("a"))
+        # A replica without readers learns of a commit within a second.
+        poll(lambda: any(each["segment"] == 1 and each["known_tail"] == 3 and each["role"] == "log server"
+                         for each in self.node(3).status()["loglets"]), self.node(3).status)
         for number in (1, 2):
             self.node(number).stop(signal.SIGKILL)
         out, err = self.run_vlog("--log", "a", "read", code=1)

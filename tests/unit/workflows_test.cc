@@ -30,7 +30,7 @@ TEST_CASE("Workflows: a thread replays what is journaled, and leaves all else to
   // A slow machine makes it ask the worker in between, which then gets the call itself.
   size_t passed = 0;
   const auto ask = [&](const flow::Call& call) {
-    const std::optional<flow::Answer> answer = replays.Answer(7, call, &replayed);
+    std::optional<flow::Answer> answer = replays.Answer(7, call, &replayed);
     passed += std::exchange(replayed, {}).size() + (answer ? 0 : 1);
     return answer;
   };
