@@ -4,6 +4,7 @@
 #include "client/following_metastore.h"
 #include "client/placement_plan.h"
 #include "metastore/engine/engine_metastore.h"
+#include "registry/lookup.h"
 #include "registry/registry.h"
 #include "virtuallog/log_names.h"
 #include "virtuallog/log_table.h"

@@ -5,7 +5,6 @@ import os
 import pathlib
 import shutil
 
-import embedding_rig
 import fixture
 from embedding_rig import vl
 
@@ -14,7 +13,7 @@ TRIES = 3
 ALLOWANCE = 200
 
 
-class SmallCalls(embedding_rig.Rig):
+class SmallCalls(fixture.Cluster):
     def library_calls(self, store):
         """The Python package passes each of them to the C++ call of the same name."""
         log = store.log("orders")

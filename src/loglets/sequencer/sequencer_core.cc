@@ -33,7 +33,10 @@ SequencerCore::SequencerCore(Params params, SequencerOptions options)
       seal_sent_(params_.replica_count()) {
   VLOG_CHECK(Validate(params_).ok(), "a sequencer works with valid parameters");
   if (params_.routed()) PumpRoutes(Instant());
-  if (params_.routed() || params_.owned()) return;
+  // If every replica must store a record, the survivors of a failure need to know of its commit,
+  // or the seal hides it until it is repaired.
+  const bool needs_all = flows_.size() > 1 && params_.write_quorum == flows_.size();
+  if (params_.routed() || params_.owned() || needs_all) return;
   for (ServerFlowCore& flow : flows_) flow.TakePrompts();
 }
 
