@@ -174,9 +174,19 @@ Task<Status> ServerLink::TakeRequests() {
 }
 
 Responder ServerLink::ResponderFor(Taken asked) {
-  return Responder([weak = weak_from_this(), asked](StatusOr<Message> reply) {
-    std::shared_ptr<ServerLink> self = weak.lock();
-    if (self != nullptr) self->Answer(asked, std::move(reply));
+  if (taken_.empty()) anchor_->link = weak_from_this();
+  if (free_slots_.empty()) {
+    free_slots_.push_back(taken_.size());
+    taken_.emplace_back();
+  }
+  const size_t slot = free_slots_.back();
+  free_slots_.pop_back();
+  taken_[slot] = asked;
+  return Responder([anchor = anchor_, slot](StatusOr<Message> reply) {
+    const std::shared_ptr<ServerLink> self = anchor->link.lock();
+    if (self == nullptr) return;
+    self->free_slots_.push_back(slot);
+    self->Answer(self->taken_[slot], std::move(reply));
   });
 }
 

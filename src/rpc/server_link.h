@@ -3,8 +3,11 @@
 #define VLOG_RPC_SERVER_LINK_H_
 
 #include <algorithm>
+#include <boost/smart_ptr/intrusive_ptr.hpp>
+#include <boost/smart_ptr/intrusive_ref_counter.hpp>
 #include <map>
 #include <memory>
+#include <vector>
 
 #include "async/event.h"
 #include "async/task.h"
@@ -135,6 +138,10 @@ class ServerLink : public Stream::Carrier, public std::enable_shared_from_this<S
     bool row;
     bool has_payload;
   };
+  // A weak pointer of one word. With it, a responder is small enough to need no allocation.
+  struct Anchor : boost::intrusive_ref_counter<Anchor> {
+    std::weak_ptr<ServerLink> link;
+  };
   Responder ResponderFor(Taken asked);
   void Answer(Taken asked, StatusOr<Message> reply);
   Status CheckReply(const Message& reply) const;
@@ -147,6 +154,9 @@ class ServerLink : public Stream::Carrier, public std::enable_shared_from_this<S
   const uint64_t number_;
   const Dispatcher& dispatcher_;
   std::shared_ptr<Intake> intake_;
+  const boost::intrusive_ptr<Anchor> anchor_{new Anchor};
+  std::vector<Taken> taken_;  // a slot for each responder
+  std::vector<size_t> free_slots_;
   std::shared_ptr<const env::Certificate> owner_;  // null: a plain connection
   std::shared_ptr<NameUse> name_;                  // of a client with a certificate
   // Of the same. Requests without records overtake those that wait here.

@@ -187,7 +187,7 @@ Task<Status> Gateway::Read(Call* call, Handle* handle) {
   if (range.from == kMaxLsn) range.from = *tail;
   // A directory's reader can lag behind the writer that has returned the position.
   if (range.from > *tail && handle->log->read_only() && order.from && !order.from->prefix.empty()) {
-    const auto before = co_await handle->reads.Get(Lsn(range.from.value() - 1),
+    const auto before = co_await handle->reads.Get(Lsn(range.from.value() - 1), range.from,
                                                    scheduler_.Now() + options_.timeout);
     if (!before.ok()) co_return WithoutEffect(before.status());
     tail = range.from;

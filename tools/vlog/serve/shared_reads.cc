@@ -49,12 +49,13 @@ std::shared_ptr<const Block> SharedReads::Find(Lsn lsn) const {
   return found != blocks_->end() && found->second->begin <= lsn ? found->second : nullptr;
 }
 
-Task<StatusOr<std::shared_ptr<const Block>>> SharedReads::Get(Lsn lsn, Instant deadline) {
+Task<StatusOr<std::shared_ptr<const Block>>> SharedReads::Get(Lsn lsn, Lsn end, Instant deadline) {
   if (stopped_) co_return absl::CancelledError("the gateway is stopping");
   if (std::shared_ptr<const Block> cached = Find(lsn)) co_return cached;
   const bool first = !loads_.contains(lsn);
   if (first) loads_[lsn] = std::make_shared<Load>(scheduler());
   const std::shared_ptr<Load> load = loads_[lsn];
+  load->end = std::max(load->end, end);
   if (++load->waiters == 1) load->changed.NotifyAll();
   if (first) tasks_.Spawn(Run(lsn));
   Status waited;
@@ -97,6 +98,7 @@ Task<void> SharedReads::Run(Lsn lsn) {
 
 Task<StatusOr<std::shared_ptr<const Block>>> SharedReads::Fetch(virtuallog::Reader* reader,
                                                                 const Load* load) {
+  reader->set_expected_end(load->end);
   Status ready = co_await reader->AwaitMore(scheduler().Now() + kReaderIdle);
   while (ready.ok() && (budget_.fetches >= kMostFetches || fetches_ >= kMostFetchesOfLog)) {
     ready = co_await budget_.freed.Wait();

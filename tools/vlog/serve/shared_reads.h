@@ -61,8 +61,9 @@ class SharedReads {
 
   // The block with `lsn`; null if none is cached. A caller that keeps it counts it as pinned.
   [[nodiscard]] std::shared_ptr<const Block> Find(Lsn lsn) const;
-  // The same, but it reads or waits for it. Errors as virtuallog::Reader::Next().
-  Task<StatusOr<std::shared_ptr<const Block>>> Get(Lsn lsn, Instant deadline);
+  // The same, but it reads or waits for it. The caller will stop at `end`, so little is read
+  // beyond. Errors as virtuallog::Reader::Next().
+  Task<StatusOr<std::shared_ptr<const Block>>> Get(Lsn lsn, Lsn end, Instant deadline);
   [[nodiscard]] ReadBudget& budget() const { return budget_; }
   // Get() fails from now on.
   void Stop();
@@ -74,6 +75,7 @@ class SharedReads {
     explicit Load(async::Scheduler& scheduler) : changed(scheduler) {}
     async::Event changed;
     size_t waiters = 0;
+    Lsn end;  // the highest one that a caller has named
     std::optional<StatusOr<std::shared_ptr<const Block>>> result;
   };
   // Serves the load at `lsn`, and the following ones while they are asked for.

@@ -123,11 +123,12 @@ class Stream {
     budget.pinned += reserved_;
 
     deadline = scheduler.Now() + patience;
-    StatusOr<std::shared_ptr<const Block>> block = co_await handle_.reads.Get(next_, deadline);
+    StatusOr<std::shared_ptr<const Block>> block =
+        co_await handle_.reads.Get(next_, range_.to, deadline);
     for (env::Retry retry = handle_.log->NewRetry(); absl::IsUnavailable(block.status());) {
       const bool again = co_await retry.After(block.status(), deadline);
       if (!again) break;
-      block = co_await handle_.reads.Get(next_, deadline);
+      block = co_await handle_.reads.Get(next_, range_.to, deadline);
     }
     if (reserved_ > 0 && block.ok() && !(*block)->gap && (*block)->bytes.size() <= reserved_) {
       pinned_ = *block;
