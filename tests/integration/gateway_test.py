@@ -357,6 +357,15 @@ class Limits(Case):
                 self.assertEqual(len(read.body[0]["text"]), 6 * 2**20)
         self.assertIn(node.metric("vlog_pushed_bytes_total") // (6 * 2**20), range(1, 200))
 
+    def test_a_short_read_fetches_about_what_it_asks_for(self):
+        self.start(1)
+        gateway = self.serve()
+        for _ in range(200):
+            gateway.ask("POST", "/a/records", b"x" * 1000)
+        self.assertEqual(len(gateway.ask("GET", "/a/records?from=10&to=12").body), 2)
+        cached = gateway.ask("GET", "/metrics").body.split("\nvlog_gateway_record_bytes ")[1].split()[0]
+        self.assertIn(float(cached) // 1000, range(2, 10))
+
     def test_escaping_takes_no_memory(self):
         self.start(1, *LARGE_RECORDS)
         self.serve().ask("POST", "/a/records", bytes(2**24))
