@@ -213,10 +213,15 @@ class Pending(Generic[T]):
         raise self._outcome or TimeoutError("the call is still in flight")
 
     def __await__(self) -> Generator[Any, None, T]:
+        self._session.check_process()
+        loop = asyncio.get_running_loop()
+        waker = _Waker.of_loop.get(loop)
         try:
-            if not self.done():
+            # A call is rarely over at once, and a queue that exists reports one that is.
+            if self._outcome is None and (waker or not self._poll(0)):
                 self._session.check_thread()
-                yield from _Waker.of_running_loop().wait(self).__await__()
+                yield from (waker or _Waker(loop)).wait(self)
+                self._poll(0)
         except asyncio.CancelledError:
             if self._name in _ENDED_BY_CANCEL and self._outcome is None:
                 self._outcome = _errors.Closed("the call was cancelled")
@@ -286,7 +291,7 @@ def _slice_before(deadline: float) -> int:
 class _Waker:
     """The completion queue through which operations wake an event loop, while it awaits any."""
 
-    _of_loop: dict[asyncio.AbstractEventLoop, "_Waker"] = {}
+    of_loop: dict[asyncio.AbstractEventLoop, "_Waker"] = {}
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
@@ -298,21 +303,15 @@ class _Waker:
         self._ended = (ctypes.c_uint64 * 1024)()
         self._waiting: dict[int, set[asyncio.Future[None]]] = {}
         loop.add_reader(self._fd, self._wake)
+        self.of_loop[loop] = self
 
-    @classmethod
-    def of_running_loop(cls) -> "_Waker":
-        loop = asyncio.get_running_loop()
-        if loop not in cls._of_loop:
-            cls._of_loop[loop] = cls(loop)
-        return cls._of_loop[loop]
-
-    async def wait(self, pending: Pending[Any]) -> None:
+    def wait(self, pending: Pending[Any]) -> Generator[Any, None, None]:
         future = self._loop.create_future()
         futures = self._waiting.setdefault(pending._tag, set())
         futures.add(future)
         try:
             pending._notify(self._queue)
-            await future
+            yield from future
         finally:
             futures.remove(future)
             if not futures:
@@ -321,7 +320,7 @@ class _Waker:
     def _forget(self, pending: Pending[Any]) -> None:
         del self._waiting[pending._tag]
         if not self._waiting:
-            del self._of_loop[self._loop]
+            del self.of_loop[self._loop]
             self._loop.remove_reader(self._fd)
             self._lib.vlog_queue_free(self._queue)
 
