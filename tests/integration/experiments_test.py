@@ -84,6 +84,46 @@ class Experiments(unittest.TestCase):
         ):
             self.assertEqual(self.play(f"{load}expect {expectation}")[0], code, expectation)
 
+    def test_a_zone_is_cut_off_with_its_clients(self):
+        head = "zones a 1, b 2, c 3\nwrite 1 writer, 100 B, 50/s\nlog raft, led by 2\nexpect pause < 300ms\n"
+        for lines, code in (
+            ("clients in a\n100ms cut zone a for 800ms", 0),
+            ("clients in a\n100ms cut zone a with clients for 800ms", 1),
+            ("clients in b\n100ms cut zone a with clients for 800ms", 0),
+        ):
+            self.assertEqual(self.play(head + lines)[0], code, lines)
+        # The clients of other zones do not reach it.
+        code, said = self.play("zones a 1, b 2 3\nclients in b\nlog sequencer, on 1, 1/1\nexpect pause < 300ms\n"
+                               "100ms cut zone a with clients for 800ms")
+        self.assertEqual(code, 1, said)
+
+    def test_a_disk_fault_finds_the_leader(self):
+        head = "log sequencer, led by 2, on 2, 1/1\nexpect p50 < 10ms\n"
+        code, said = self.play(head + "0s disk leader slow by 20ms")
+        self.assertEqual(code, 1, said)
+        self.assertIn("disk leader slow by 20ms (node 2)", said)
+        self.assertEqual(self.play(head + "0s disk 1 slow by 20ms")[0], 0)
+
+    def test_a_disk_that_lies_fails_the_run_only_if_a_record_loses_its_copies(self):
+        done = subprocess.run([SIM, COMPARE["EXPERIMENTS"] / "lying_disks.vlog", "--seeds", "3", "--shrink", "0"],
+                              capture_output=True, text=True)
+        self.assertEqual(done.returncode, 4, done.stdout)
+        self.assertEqual(len(re.findall(r"in 3 of 3 seeds.* is left on 0 of the 2 .* disks of nodes 1, 2, 3", done.stdout)), 2)
+        for lines, code in (
+            ("0s disk all lies\n500ms kill all for 100ms", 0),
+            ("0s disk all lies for 400ms\n500ms crash all for 100ms", 0),
+            ("0s disk 2 lies\n0s pause 3\n500ms crash 2", 4),
+            ("0s disk 2 lies\n300ms load 0.001/s\n700ms crash 2 for 100ms", 0),
+        ):
+            found, said = self.play("log raft, led by 1\n" + lines)
+            self.assertEqual(found, code, said)
+            self.assertEqual("the disk of node 2 had acknowledged fsyncs early" in said, code == 4)
+
+    def test_no_random_schedule_has_a_disk_that_lies(self):
+        files = list((COMPARE["EXPERIMENTS"].parents[2] / "src/sim/runner/built_in").glob("*.vlog"))
+        self.assertGreater(len(files), 10)
+        self.assertEqual([file.name for file in files if re.search(r"disk .* lies", file.read_text())], [])
+
     def test_mistakes_are_usage_errors(self):
         for scenario, arguments, words in (
             ("log raft, 3/3", [], "majority quorums"),
@@ -91,6 +131,8 @@ class Experiments(unittest.TestCase):
             ("log isr, least copies 5", [], "it.vlog:1"),
             ("zones a 1 2", [], "node 3 is in no zone"),
             ("500ms kill zone a", [], "there is no zone"),
+            ("500ms disk zone a slow", [], "there is no zone"),
+            ("500ms cut leader with clients", [], "it.vlog:1"),
             ("clients in a", [], "there is no zone"),
             ("expect read p99 < 1ms", [], "mix 90 % reads"),
             ("target loglet\n500ms kill 1", [], "cannot be swapped or fail over"),

@@ -17,6 +17,8 @@ class Run:
         self.file, = results["files"]
         self.figures, = self.file["variants"][0]["runs"]
         self.writes = self.figures["operations"][0]
+        self.events = [(each["type"], each["source"], each.get("new_leader")) for each in self.figures["events"]]
+        self.marks = [(each["type"], each["source"], each.get("new_leader")) for each in trace["marks"]]
         self.kinds = [each["kind"] for each in trace["segments"]]
         self.reasons = "; ".join(each["why"] for each in trace["segments"])
         hosts = [lane["id"] for lane in trace["lanes"]]
@@ -53,6 +55,7 @@ EFFECTS = {
     "300ms pause 1": lambda run: run.answering() == "23",
     "300ms restart 1": lambda run: run.failed_over() and run.storing() == "123",
     "300ms disk 1 wiped": lambda run: run.failed_over() and run.storing() == "23",
+    "300ms disk leader wiped": lambda run: run.failed_over() and run.storing() == "23",
     "300ms cut zone a": lambda run: run.storing() == "23",
     "300ms cut any": lambda run: len(run.storing()) == 2,
     "300ms refuse 1 | 2 3": lambda run: run.storing() == "23",
@@ -112,6 +115,41 @@ class Plans(fixture.Cluster):
             self.assertIn("drain 6", run.file["variants"][0]["scenario"])
             self.assertIn(run.file["version"], self.vlog("--version").split())
             self.assertIn("Linux", run.file["machine"])
+
+    def test_idle_time_is_no_write_stall(self):
+        for real in (False, True):
+            run = self.play(real, "write 1 writer, 100 B, 5/s; arrivals poisson; 1s swap to raft; 3s end")
+            self.assertGreater(run.writes["stall_ms"], 0)
+            self.assertLessEqual(run.writes["stall_ms"], run.writes["max_ms"])
+
+    def test_one_list_of_events_feeds_the_summary_the_files_and_the_diagram(self):
+        lines = "log sequencer, led by 1; 500ms kill leader for 1s; 3s swap to raft, led by 2; 5s kill leader; 8s end"
+        for real in (False, True):
+            run = self.play(real, lines, "--csv", "a.csv")
+            self.assertEqual(run.marks, run.events)
+            # A busy machine can add failovers and elections.
+            self.assertEqual([each for each in run.events if each[1] == "plan" and each[0] != "other"],
+                             [("fault", "plan", None), ("swap", "plan", "node 2"), ("fault", "plan", None)])
+            self.assertIn(run.events[1], [("failover", "cluster", f"node {node}") for node in (2, 3)])
+            self.assertIn(run.events[-1], [("election", "cluster", f"node {node}") for node in (1, 3)])
+            row, = csv.DictReader(self.read("a.csv").splitlines())
+            for kind in ("fault", "swap", "failover", "election"):
+                count = [each[0] for each in run.events].count(kind)
+                self.assertEqual((int(row[kind + "s"]), run.figures[kind + "s"]), (count, count))
+                self.assertIn(f"{count} {kind}", self.done.stdout)
+            self.assertRegex(self.done.stdout, rf"election in raft segment \d+.* {run.events[-1][2]} leads")
+            variant, = run.file["variants"]
+            self.assertEqual(sum(count for _, count in variant["histograms"]["append"]), run.writes["due"])
+
+    def test_a_result_names_no_fault_that_was_left_out(self):
+        self.play(True, "cpu 1ms; 0s disk 3 slow; 500ms end", "--csv", "a.csv")
+        row, = csv.DictReader(self.read("a.csv").splitlines())
+        self.assertEqual((row.pop("left_out"), row["faults"]), ("cpu; 0s disk 3 slow", "0"))
+        self.assertNotRegex(row["scenario_text"], "disk|cpu")
+        for line in ("0s disk 3 slow by $x", "disks $x"):
+            pathlib.Path(self.path("a.vlog")).write_text(f"each kind raft paxos\neach x 5ms 50ms\nlog $kind\n{line}\n200ms end")
+            self.assertIn("would run alike", self.vlog("bench", "--plan", "a.vlog", code=2))
+        self.vlog("bench", "--plan", "a.vlog", "--set", "x=5ms")
 
     def test_strict_fails_a_line_that_never_succeeds(self):
         self.play(True, "0s kill 3; 100ms kill 3; 2s end")

@@ -8,10 +8,11 @@ import re
 import shutil
 import subprocess
 import tempfile
+import time
 from typing import Any
 
 PATIENCE = 120  # seconds; far more than any step takes
-KEYS = {"Tab": "\ue004", "Enter": "\ue007", "Right": "\ue014", "End": "\ue010"}
+KEYS = {"Tab": "\ue004", "Enter": "\ue007", "Right": "\ue014", "End": "\ue010", "Escape": "\ue00c", "+": "+"}
 
 
 def missing() -> list[str]:
@@ -93,6 +94,15 @@ class Browser:
     def press(self, *keys: str) -> None:
         actions = [{"type": kind, "value": KEYS[key]} for key in keys for kind in ("keyDown", "keyUp")]
         self.ask("POST", "/actions", {"actions": [{"type": "key", "id": "keys", "actions": actions}]})
+
+    def double_click(self, selector: str, pause_ms: int) -> None:
+        """Two clicks of the mouse at the place where the element is now."""
+        x, y = self.run("""const node = document.querySelector(arguments[0]); node.scrollIntoView({block: 'center'});
+                           const box = node.getBoundingClientRect(); return [box.x + box.width / 2, box.y + box.height / 2]""", selector)
+        for count in (1, 2):
+            for kind in ("mousePressed", "mouseReleased"):
+                self.tell("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=count)
+            time.sleep(pause_ms / 1000)
 
     def complaints(self) -> list[str]:
         """Errors and warnings since the last call."""

@@ -6,6 +6,7 @@
 vlog-sim lies beside VLOG. Without Chromium the exit code is 3: nothing was tested.
 """
 
+import csv
 import os
 import pathlib
 import re
@@ -66,6 +67,20 @@ class Lab(report_test.Page):
             self.assertIn(words, self.text("body"))
         self.assertEqual(len(self.texts("path.spread")), 2 * 5)
         self.assertEqual(len(self.texts("details polyline")), 2 * 8)
+
+    def test_one_chart_has_the_tail_latencies_of_all_variants(self) -> None:
+        self.play("each far 1ms 20ms\ndelay $far\nlog raft\n500ms kill leader\n2s end",
+                  "--seeds", "2", "--results", "run.json", "--csv", "run.csv")
+        self.draw()
+        rows = self.save_charts()["tail-latency-of-append-ms.csv"][1:]
+        runs = list(csv.DictReader(pathlib.Path(self.folder, "run.csv").read_text().splitlines()))
+        for far in ("1ms", "20ms"):
+            points = [(float(share), float(ms)) for name, share, ms in rows if name == "far=" + far]
+            self.assertEqual(points, sorted(points))
+            medians, slowest = ([float(run[key]) for run in runs if run["far"] == far] for key in ("p50_ms", "max_ms"))
+            self.assertAlmostEqual(points[-1][1] / max(slowest), 1, delta=0.02)
+            self.assertTrue(0.97 * min(medians) <= next(ms for share, ms in points if share >= 50) <= 1.03 * max(medians))
+        self.assertRegex(self.text("details pre"), r"cluster  election in raft segment 0; node \d leads")
 
     def test_a_failure_is_cut_drawn_and_repeated_but_not_by_another_file_or_build(self) -> None:
         scenario = ("each victim 3 1\nlog raft, led by 1\n200ms clock 2 +1h\n"

@@ -7,6 +7,7 @@ With --pictures each page that a test looks at is left in FOLDER as TEST-N.png. 
 exit code is 3: nothing was tested.
 """
 
+import csv
 import json
 import os
 import re
@@ -15,6 +16,7 @@ import sys
 import tempfile
 import unittest
 from typing import Any
+from xml.etree import ElementTree
 
 import browser
 from runs import Run, make_run, many_swaps, pauses, swap
@@ -47,6 +49,15 @@ return Math.min(...['ink', 'soft', 'sequencer', 'paxos', 'raft', 'other1', 'othe
     const [a, b] = [light('--' + text), light('--' + back)].sort((x, y) => y - x);
     return (a + .05) / (b + .05);
   })))"""
+
+# Presses each button that saves a chart, and returns the names and texts of the files.
+SAVE = """
+const files = [];
+URL.createObjectURL = (blob) => { files.push(blob.text()); return '#'; };
+const names = [];
+HTMLAnchorElement.prototype.click = function () { names.push(this.download); };
+for (const button of document.querySelectorAll('.save button')) button.click();
+return Promise.all(files).then((texts) => names.map((name, i) => [name, texts[i]]))"""
 
 
 class Page(unittest.TestCase):
@@ -89,6 +100,15 @@ class Page(unittest.TestCase):
     def text(self, selector: str) -> str:
         return " ".join(self.texts(selector))
 
+    def save_charts(self) -> dict[str, list[list[str]]]:
+        """Checks that each chart saves as SVG, and returns the rows of the CSV files by name."""
+        files = CHROMIUM.run(SAVE)
+        self.assertEqual(len(files), 2 * len(self.texts("main svg[role]")))
+        for _, text in files[::2]:
+            self.assertEqual(ElementTree.fromstring(text).tag, "{http://www.w3.org/2000/svg}svg")
+            self.assertNotRegex(text, r'="[^"]*(var\(|NaN)')
+        return {name: list(csv.reader(text.splitlines())) for name, text in files[1::2]}
+
     def shown(self, identity: str) -> bool:
         return bool(CHROMIUM.run("return document.getElementById(arguments[0]).checkVisibility()", identity))
 
@@ -114,6 +134,31 @@ class Verdicts(Page):
     def test_the_headline_names_a_stall_that_no_swap_caused(self) -> None:
         self.open({**many_swaps(2, 20), "longest_gap_ms": 3200})
         self.assertRegex(self.text("h1"), r"Longest stall of the run: 3\.20?\ss\.$")
+
+
+class Truth(Page):
+    def test_a_node_leads_only_from_when_it_was_seen_to_until_it_dies(self) -> None:
+        kill = {"kind": "kill", "node": 2, "at_ms": 4000, "gap_ms": 91.5}
+        election = {"kind": "election", "observed": True, "node": 3, "at_ms": 6000, "what": "election in raft segment 1",
+                    "type": "election", "source": "cluster", "new_leader": "node 3"}
+        self.open(make_run([swap("paxos", "raft", 1000, 15), kill, election]))
+        self.assertEqual([CHROMIUM.run("return momentText(arguments[0])", ms).split(" · ")[1] for ms in (3000, 5000, 9000)],
+                         ["raft led by node 2", "raft", "raft led by node 3"])
+        self.assertEqual(self.texts("#timeline .incident"), ["election in raft segment 1; node 3 leads"])
+        self.assertIn("clusternode 3", self.text("#events-table"))
+
+    def test_the_headline_counts_swaps_without_load_too(self) -> None:
+        self.open(make_run([swap("paxos", "raft", 1000 * i, pause) for i, pause in enumerate((15, None, None), 1)]))
+        self.assertRegex(self.text("h1"), r"^3 swaps, 1 of them under load")
+        above = "return [...document.querySelectorAll('#timeline text')].filter((node) => node.getBBox().y < 0).length"
+        self.assertEqual(CHROMIUM.run(above), 0)
+
+    def test_each_chart_is_saved_with_its_data(self) -> None:
+        self.open(make_run([swap("=1+1", 'a,"b', 1000, 15), swap("paxos", "raft\x00", 2000, 7)]), dark=True)
+        tables = self.save_charts()
+        self.assertIn(["this", "1", "'=1+1", 'a,"b', "15"], tables["write-stall-by-protocol-pair.csv"])
+        self.assertEqual(len(tables["timeline.csv"]), 101)
+        self.assertEqual(tables["timeline.csv"][11][:2] + tables["timeline.csv"][11][-2:], ["1000", "1000", "2", "swap"])
 
 
 class Looks(Page):
@@ -310,6 +355,19 @@ class Experiment(Page):
         CHROMIUM.press("Right")
         self.assertGreater(CHROMIUM.run("return view.from"), 0)
         self.assertEqual(CHROMIUM.complaints(), [])
+
+    def test_each_event_can_be_chosen_and_the_keys_and_filters_always_work(self) -> None:
+        marks = [{"t": 50_000 * i, "lane": -1, "kind": "swap", "text": "swap to raft"} for i in range(30)]
+        self.open(make_experiment(marks=[*marks, {"t": 2_000_000, "lane": -1, "kind": "election", "text": "election",
+                                                  "source": "cluster", "new_leader": "node 2"}]))
+        self.assertEqual(self.texts("#marks button")[30:], ["2.000 selection; node 2 leads (cluster)"])
+        self.assertIn("30 swaps and 1 election", self.text("h1"))
+        CHROMIUM.press("+")
+        self.assertLess(CHROMIUM.run("return view.to - view.from"), 3_000_000)
+        CHROMIUM.run("choose(2); const button = document.querySelector('#classes button'); button.focus(); button.click()")
+        self.assertFalse(CHROMIUM.run("return isDrawn(2)"))
+        CHROMIUM.press("Escape")
+        self.assertIsNone(CHROMIUM.run("return past"))
 
     def test_a_violation_opens_where_it_shows(self) -> None:
         hostile = "I1 </script><img src=x onerror=alert(1)>"

@@ -100,6 +100,67 @@ TEST_CASE("Pause: events that overlap share one, and a run may end in one") {
   CHECK_FALSE(pauses.settled(kill));
 }
 
+// One writer's appends, as the load generator reports them.
+struct Writes {
+  Writes() {
+    meter.Start(At(0), At(1000));
+    meter.ExcludeIdleTime();
+  }
+  void End(double due, double ended, Sample::Outcome outcome = Sample::Outcome::kAnswered) {
+    meter.NoteEnded();
+    meter.Note(Operation::kAppend, {At(due), At(ended), outcome});
+  }
+  void Append(double due, double ended) {
+    meter.NoteSent(At(due));
+    End(due, ended);
+  }
+  double Stall() {
+    meter.Close(At(1000));
+    meter.Finish(At(1000));
+    CHECK(meter.Summarize().writes().stall == meter.pauses().Longest()->length);
+    return Millis(meter.Summarize().writes().stall);
+  }
+  Meter meter;
+};
+
+TEST_CASE("Pause: a write stall begins when the oldest unacknowledged append was due") {
+  Writes writes;
+  writes.Append(100, 102);
+  SECTION("idle time is none, also at the start and the end") {
+    writes.Append(500, 503);
+    CHECK(writes.Stall() == Approx(3));
+  }
+  SECTION("the first append to be answered need not be the oldest") {
+    writes.meter.NoteSent(At(200));
+    writes.Append(290, 300);
+    writes.End(200, 340);
+    CHECK(writes.Stall() == Approx(100));
+  }
+  SECTION("an append that stays open keeps the others' idle time a stall") {
+    writes.meter.NoteSent(At(200));
+    writes.Append(201, 202);
+    writes.Append(400, 402);
+    writes.End(200, 403);
+    CHECK(writes.Stall() == Approx(200));
+  }
+  SECTION("a failed append waits until the next acknowledgement") {
+    writes.meter.NoteSent(At(200));
+    writes.End(200, 201, Sample::Outcome::kFailed);
+    writes.Append(300, 301);
+    writes.Append(800, 801);
+    CHECK(writes.Stall() == Approx(101));
+  }
+  SECTION("a writer that is still opening waits") {
+    writes.meter.WatchOpening([] { return At(150); });
+    writes.Append(900, 950);
+    CHECK(writes.Stall() == Approx(800));
+  }
+  SECTION("the run ends while an append waits") {
+    writes.meter.NoteSent(At(700));
+    CHECK(writes.Stall() == Approx(300));
+  }
+}
+
 // --- Series -------------------------------------------------------------------------------------
 
 TEST_CASE("Ack series: ticks of 10 ms, and never more than 6000 of them") {

@@ -217,7 +217,8 @@ TEST_CASE("Play: failures are told with their line, how often, and the lowest se
   REQUIRE(result.FirstFailure() != nullptr);
   CHECK(result.FirstFailure()->seed == 2);
   CHECK(result.Text() ==
-        "a.vlog: FAILED, 3 seeds, 30 appends acknowledged, 0 swaps; mode checking\n"
+        "a.vlog: FAILED, 3 seeds, 30 appends acknowledged, 0 faults, 0 swaps, 0 failovers, "
+        "0 elections; mode checking\n"
         "  a.vlog:7: expected pause < 1s\n    in 2 of 3 seeds; seed 2: it took long\n");
   RunReport lost = fine;
   lost.Fail("I1 acknowledged append lost", "it is gone");
@@ -235,7 +236,8 @@ TEST_CASE("Play: an event that never happened is a failure") {
   result.Finish();
   CHECK(result.exit_code() == 1);
   CHECK(result.Text() ==
-        "a.vlog: FAILED, 1 seed, 0 appends acknowledged, 0 swaps; mode checking\n"
+        "a.vlog: FAILED, 1 seed, 0 appends acknowledged, 0 faults, 0 swaps, 0 failovers, "
+        "0 elections; mode checking\n"
         "  a.vlog:3: this never happened: when seal reaches 2 kill 2\n");
 }
 

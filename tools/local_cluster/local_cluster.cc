@@ -272,10 +272,18 @@ void LocalCluster::Kill(NodeId id) {
   if (std::exchange(node.wanted, false) && !node.process.Running())
     exits_.emplace_back(id, NotServing(id));
   node.process.Kill();
+  node.paused = false;
 }
 
-void LocalCluster::Pause(NodeId node) { Find(node).process.Signal(SIGSTOP); }
-void LocalCluster::Resume(NodeId node) { Find(node).process.Signal(SIGCONT); }
+void LocalCluster::Pause(NodeId node) {
+  Find(node).process.Signal(SIGSTOP);
+  Find(node).paused = Running(node);
+}
+
+void LocalCluster::Resume(NodeId node) {
+  Find(node).process.Signal(SIGCONT);
+  Find(node).paused = false;
+}
 
 Status LocalCluster::Restart(NodeId node) {
   VLOG_CHECK(!Find(node).process.Running(), "a node that starts again has ended");

@@ -55,6 +55,7 @@ class LocalCluster {
   // SIGSTOP and SIGCONT. Nothing if none runs.
   void Pause(NodeId node);
   void Resume(NodeId node);
+  [[nodiscard]] bool IsPaused(NodeId node) const { return Find(node).paused; }
   // Starts it again on its folder and its ports, at once after Kill(); returns before it serves.
   // REQUIRES: it was killed. Errors as ChildProcess::Start().
   Status Restart(NodeId node);
@@ -86,6 +87,7 @@ class LocalCluster {
     ChildProcess process;
     bool formats = false;  // its disk, if that is empty when it starts
     bool wanted = false;   // it was started, and neither killed nor reported by TakeExits()
+    bool paused = false;
     std::streamoff log_taken = 0;
   };
 

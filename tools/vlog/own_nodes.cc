@@ -9,12 +9,6 @@ constexpr Duration kLookEvery = std::chrono::milliseconds(10);
 
 }  // namespace
 
-Task<StatusOr<Duration>> OwnNodes::Return(NodeId node) {
-  Status started = processes_->Restart(node);
-  VLOG_CO_RETURN_IF_ERROR(started);
-  co_return co_await AwaitServing(node);
-}
-
 Task<StatusOr<Duration>> OwnNodes::AwaitServing(NodeId node) {
   async::Scheduler& scheduler = cluster_->env().scheduler();
   Instant begin = scheduler.Now();

@@ -17,10 +17,8 @@ class OwnNodes {
   OwnNodes(std::unique_ptr<local_cluster::LocalCluster> processes, client::Cluster* cluster)
       : processes_(std::move(processes)), cluster_(cluster) {}
 
-  // Starts a node that was killed. Returns how long it took until it served and this process, which
-  // tried in vain before, had a connection to it again. Does not block the loop.
-  Task<StatusOr<Duration>> Return(NodeId node);
-  // The same for a node that has been started. kAborted: it was killed again.
+  // Returns how long it took until a node that has been started again served, and this process had
+  // a connection to it. kAborted: it was killed again.
   Task<StatusOr<Duration>> AwaitServing(NodeId node);
 
   client::Cluster& cluster() { return *cluster_; }

@@ -77,6 +77,9 @@ std::vector<std::pair<CsvColumn, std::string>> CsvCells(const ComparedFile& file
   add(CsvGroup::kOrigin, "scenario_text",
       CsvText(absl::StrJoin(absl::StrSplit(variant.scenario, '\n', absl::SkipEmpty()), "; ")));
   add(CsvGroup::kOrigin, "run_mode", variant.mode);
+  for (const auto& [key, count] : run.figures.totals.Values())
+    add(CsvGroup::kOrigin, key, std::to_string(count));
+  add(CsvGroup::kOrigin, "left_out", CsvText(absl::StrJoin(variant.left_out, "; ")));
   return cells;
 }
 
@@ -97,6 +100,15 @@ std::string RunJson(const ComparedRun& run) {
   json.Raw("hosts", hosts.Finish()).Bool("rate_reached", run.figures.rate_reached());
   json.Real("generator_late_p99_ms", Millis(run.figures.generator_late));
   for (const auto& [key, count] : CountsOf(run.figures)) json.Number(key, count);
+  for (const auto& [key, count] : run.figures.totals.Values()) json.Number(key, count);
+  JsonArray events;
+  for (const trace::RunEvent& event : run.figures.happened) {
+    JsonObject one;
+    one.Real("at_ms", Millis(event.at)).Text("what", event.text);
+    AddCause(event, &one);
+    events.Raw(one.Finish());
+  }
+  json.Raw("events", events.Finish());
   AddOperations(run.figures, &json);
   return json.Finish();
 }
@@ -110,7 +122,11 @@ std::string VariantJson(const Variant& variant) {
   for (const std::string& line : variant.left_out) left_out.Raw(JsonString(line));
   JsonObject json;
   json.Text("name", variant.Label()).Text("kind", variant.kind).Text("scenario", variant.scenario);
-  json.Text("mode", variant.mode);
+  JsonObject histograms;
+  for (const auto& [operation, rows] : variant.histograms)
+    histograms.Raw(NameOf(operation), RowsJson(rows));
+  json.Text("mode", variant.mode).Number("buckets_per_octave", kFineBucketsPerOctave);
+  json.Raw("histograms", histograms.Finish());
   json.Real("seconds", Millis(variant.period) / 1000).Raw("runs", runs.Finish());
   return json.Raw("choices", choices.Finish()).Raw("left_out", left_out.Finish()).Finish();
 }
@@ -165,11 +181,16 @@ std::string Variant::Label() const {
 
 void Variant::Add(ComparedRun run) {
   if (run.figures.writes().all.period <= Duration(0)) return;
+  for (OperationFigures& each : run.figures.operations) {
+    for (const auto& [bucket, count] : std::exchange(each.histogram, {}))
+      histograms[each.operation][static_cast<int>(bucket)] += count;
+  }
   auto place = std::ranges::upper_bound(runs, run.seed, {}, &ComparedRun::seed);
   place = runs.insert(place, std::move(run));
   if (place == runs.begin()) ++place;
   if (place == runs.end()) return;
   place->figures.marks = std::vector<Mark>();
+  place->figures.happened = std::vector<trace::RunEvent>();
   for (OperationFigures& each : place->figures.operations) each.timeline = std::vector<Slice>();
 }
 

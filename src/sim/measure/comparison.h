@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sim/measure/figures.h"
+#include "sim/measure/latency.h"
 #include "sim/scenario/scenario.h"
 
 namespace vlog::measure {
@@ -30,9 +31,11 @@ struct Variant {
   std::vector<ComparedRun> runs = {};      // by seed
   std::string scenario = {};  // its text, or the command line of a benchmark without a plan
   std::string mode = {};      // as Scenario::ModeName()
+  std::map<Operation, LatencyRows> histograms = {};  // of all runs, with kFineBucketsPerOctave
 
   std::string Label() const;
-  // A run that ended in its warm-up is left out. Only the lowest seed keeps its timelines.
+  // A run that ended in its warm-up is left out. Only the lowest seed keeps its timelines and
+  // its list of events.
   void Add(ComparedRun run);
 };
 

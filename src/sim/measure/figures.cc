@@ -18,10 +18,12 @@ void ForEachField(Io& io, T& value) {
   using Type = std::remove_const_t<T>;
   if constexpr (std::is_same_v<Type, Figures>) {
     fields(value.operations, value.marks, value.hosts, value.traffic, value.generator_late,
-           value.events, value.failed_event, value.replication);
+           value.events, value.failed_event, value.replication, value.happened, value.totals);
   } else if constexpr (std::is_same_v<Type, OperationFigures>) {
     fields(value.operation, value.all, value.stall, value.saturated, value.phases, value.kinds,
-           value.timeline);
+           value.timeline, value.histogram);
+  } else if constexpr (std::is_same_v<Type, trace::RunEvent>) {
+    fields(value.at, value.type, value.source, value.text, value.leader, value.host);
   } else if constexpr (std::is_same_v<Type, Slice>) {
     fields(value.name, value.period, value.due, value.unanswered, value.latency, value.answered,
            value.bytes, value.worst);
@@ -94,6 +96,12 @@ std::vector<Slice> OperationFigures::Rows() const {
     rows.emplace_back(kind).name = name + " on " + kind.name;
   }
   return rows;
+}
+
+void Figures::SetHappened(std::vector<trace::RunEvent> all) {
+  happened = std::move(all);
+  std::ranges::stable_sort(happened, {}, &trace::RunEvent::at);
+  totals = trace::EventTotals::Of(happened);
 }
 
 const OperationFigures* Figures::Find(Operation operation) const {

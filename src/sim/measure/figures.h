@@ -11,6 +11,7 @@
 #include "base/json_text.h"
 #include "base/time.h"
 #include "sim/scenario/scenario.h"
+#include "sim/trace/run_event.h"
 
 namespace vlog::measure {
 
@@ -44,14 +45,21 @@ struct Slice {
   std::vector<std::pair<std::string, double>> Values() const;
 };
 
+// A row of LatencyRows, with kFineBucketsPerOctave.
+struct HistogramRow {
+  int64_t bucket = 0;
+  uint64_t count = 0;
+};
+
 struct OperationFigures {
   Operation operation = Operation::kAppend;
   Slice all;               // after the warm-up
-  Duration stall{0};       // the longest time between two answers after the warm-up
+  Duration stall{0};       // the longest one after the warm-up
   bool saturated = false;  // its backlog was growing at the end
   std::vector<Slice> phases;
   std::vector<Slice> kinds;
-  std::vector<Slice> timeline;  // from the start of the run
+  std::vector<Slice> timeline;          // from the start of the run
+  std::vector<HistogramRow> histogram;  // of `all`
 
   // `all` and the others, with names such as "read", "read in busy" and "read on raft".
   std::vector<Slice> Rows() const;
@@ -112,7 +120,9 @@ struct Replication {
 struct Figures {
   std::vector<OperationFigures> operations = {{}};  // the writes, then the others that occurred
   std::vector<Mark> marks;
-  std::vector<HostBytes> hosts;  // of a simulation: nodes, then clients
+  std::vector<trace::RunEvent> happened;  // by time
+  trace::EventTotals totals;              // of that list, which a comparison keeps for one run only
+  std::vector<HostBytes> hosts;           // of a simulation: nodes, then clients
   Traffic traffic;
   Duration generator_late{0};  // at p99, on a real machine
   EventCounts events;
@@ -120,6 +130,7 @@ struct Figures {
   Replication replication;
 
   const OperationFigures& writes() const { return operations.front(); }
+  void SetHappened(std::vector<trace::RunEvent> all);
   // Null if none occurred.
   const OperationFigures* Find(Operation operation) const;
   bool rate_reached() const;

@@ -2,7 +2,16 @@
 
 #include <cmath>
 
+#include "absl/strings/str_cat.h"
+#include "base/json_text.h"
+
 namespace vlog::measure {
+
+std::string RowsJson(const LatencyRows& rows) {
+  JsonArray json;
+  for (const auto& [bucket, count] : rows) json.Raw(absl::StrCat("[", bucket, ",", count, "]"));
+  return json.Finish();
+}
 
 void Latencies::Allocate(size_t octave) {
   octaves_.resize(std::max(octaves_.size(), octave + 1));
@@ -30,13 +39,13 @@ std::optional<Duration> Latencies::Find(double share, bool only_answered) const 
   return std::nullopt;
 }
 
-LatencyRows Latencies::Rows() const {
+LatencyRows Latencies::Rows(int buckets_per_octave) const {
   LatencyRows rows;
   for (const std::vector<Bucket>& buckets : octaves_) {
     for (const Bucket& bucket : buckets) {
       if (bucket.count == 0) continue;
       const double micros = std::max(Millis(bucket.largest) * 1000, 1.0);
-      rows[static_cast<int>(std::lround(kBucketsPerOctave * std::log2(micros)))] += bucket.count;
+      rows[static_cast<int>(std::lround(buckets_per_octave * std::log2(micros)))] += bucket.count;
     }
   }
   return rows;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/time.h"
@@ -20,6 +21,8 @@ inline double Millis(Duration time) {
 // As result files have them: counts by bucket, where bucket b stands for 2^(b / 8) microseconds.
 using LatencyRows = std::map<int, uint64_t>;
 inline constexpr int kBucketsPerOctave = 8;
+inline constexpr int kFineBucketsPerOctave = 32;  // of a whole variant
+std::string RowsJson(const LatencyRows& rows);
 
 // Each power of two has 2^bits buckets, which are allocated when it is first used. A bucket keeps
 // its largest value, so a quantile is a value that occurred: never below the true one, and by
@@ -52,7 +55,7 @@ class Latencies {
   Duration WorstQuantile(double share) const {
     return Find(share, /*only_answered=*/true).value_or(Duration::max());
   }
-  LatencyRows Rows() const;
+  LatencyRows Rows(int buckets_per_octave = kBucketsPerOctave) const;
 
  private:
   struct Bucket {

@@ -53,6 +53,12 @@ struct Abandoner {
 
 }  // namespace
 
+Instant FirstDue(const Schedule& schedule, uint32_t index, uint32_t clients, Instant since) {
+  return schedule.HasRoom(index, clients, 0)
+             ? since
+             : schedule.DueAt(schedule.NextOf(index, clients, since));
+}
+
 void NoteNeverOpened(const Schedule& schedule, const LoadOptions& options, Instant now,
                      bool at_end) {
   if (!options.since) return;
@@ -93,11 +99,17 @@ Load::Load(async::Scheduler& scheduler, Outlets outlets, const Schedule* schedul
   }
 }
 
-Load::~Load() { Abandon(scheduler_.Now(), /*at_end=*/false); }
+Load::~Load() { LeaveMeter(); }
 
-void Load::Retire(const Schedule* schedule) {
+void Load::LeaveMeter() {
+  if (meter_ == nullptr) return;
+  for (const Client& client : clients_) meter_->NoteEnded(client.open - client.open_reads);
   Abandon(scheduler_.Now(), /*at_end=*/false);
   meter_ = nullptr;
+}
+
+void Load::Retire(const Schedule* schedule) {
+  LeaveMeter();
   options_.readers = 0;
   options_.on_stale_read = nullptr;
   schedule_ = schedule;
@@ -209,6 +221,7 @@ void Load::Send(Client* client, Instant due, Instant now) {
     spawning_ = false;
     return;
   }
+  if (meter_ != nullptr) meter_->NoteSent(due);
   MakeRecord(call);
   call.bytes = client->record.size();
   if (options_.readers > 0) options_.deliveries->Expect(HeadOf(call), due, options_.readers);
@@ -268,6 +281,7 @@ void Load::Note(const Call& call, Sample::Outcome outcome, Instant now, Lsn at) 
   const Operation operation = call.read ? Operation::kRead : meter_->writes();
   if (in_grace() && schedule_->open_loop())
     meter_->NoteBacklog(operation, meter_->times().end - call.due);
+  if (!call.read) meter_->NoteEnded();
   meter_->Note(operation, {call.due, now, outcome, 1, call.bytes, call.sent, at});
   if (!call.read && options_.readers > 0 && outcome == Sample::Outcome::kFailed)
     options_.deliveries->Drop(HeadOf(call), outcome, now);

@@ -38,6 +38,8 @@ struct LoadOptions {
   std::optional<Instant> since = {};
 };
 
+// When the first operation is due of a client that began to open the log at `since`.
+Instant FirstDue(const Schedule& schedule, uint32_t index, uint32_t clients, Instant since);
 // Counts the operations of a client that has not opened the log by its death or the end of the run.
 void NoteNeverOpened(const Schedule& schedule, const LoadOptions& options, Instant now,
                      bool at_end);
@@ -117,6 +119,7 @@ class Load {
   bool Waits() const;
   // Counts the operations that are open, or due and not sent.
   void Abandon(Instant now, bool at_end);
+  void LeaveMeter();
   RecordHead HeadOf(const Call& call) const {
     return {options_.run, call.client->index, call.number};
   }

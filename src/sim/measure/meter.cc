@@ -45,7 +45,14 @@ void Meter::Close(Instant now) {
 }
 
 void Meter::Finish(Instant now) {
-  for (Series& series : series_) series.FinishStalls(now, times_);
+  for (Series& series : series_)
+    series.FinishStalls(now, &series == &SeriesOf(writes_) ? WaitingSince() : Instant(), times_);
+}
+
+Instant Meter::WaitingSince() const {
+  const Instant since = waiting_since_.value_or(Instant());
+  return since > last_ack_ && opening_ && state_ != State::kClosed ? std::min(since, opening_())
+                                                                   : since;
 }
 
 void Meter::Note(Operation operation, const Sample& sample) {
@@ -53,19 +60,23 @@ void Meter::Note(Operation operation, const Sample& sample) {
   Series& series = SeriesOf(operation);
   const bool counts = running() || (in_grace() && sample.due <= times_.end);
   if (counts && sample.due >= times_.start) series.Add(sample, times_, in_grace());
+  const bool writes = operation == writes_;
+  if (writes && waiting_since_) waiting_since_ = std::min(*waiting_since_, sample.due);
   if (sample.outcome != Sample::Outcome::kAnswered) return;
-  series.NoteAnswer(sample.sent, sample.ended, times_);
-  if (operation == writes_) NoteAck(sample);
+  const Instant since = writes ? WaitingSince() : Instant();
+  series.NoteAnswer(sample.sent, sample.ended, since, times_);
+  if (writes) NoteAck(sample, since);
 }
 
-void Meter::NoteAck(const Sample& sample) {
+void Meter::NoteAck(const Sample& sample, Instant since) {
   const Instant now = last_ack_ = sample.ended;
+  if (waiting_since_) waiting_since_ = in_flight_ > 0 ? now : Instant::Max();
   ++acked_;
   acked_end_ = std::max(acked_end_, sample.lsn + 1);
   acks_.Add(now);
   if (recent_.count() == 0 || acked_ % 7 == 0) recent_.Record(now - sample.due);
   if (!keeps_samples_) return;
-  recent_stalls_.NoteAck(sample.lsn, sample.sent, now);
+  recent_stalls_.NoteAck(sample.lsn, sample.sent, now, since);
   samples_.Note(now - sample.due, now);
   auto holder =
       std::find_if(segments_.rbegin(), segments_.rend(),

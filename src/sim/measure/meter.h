@@ -62,6 +62,17 @@ class Meter {
   void Finish(Instant now);
 
   void Note(Operation operation, const Sample& sample);
+  // From now on, a write stall begins no earlier than when its oldest unacknowledged write was due.
+  // One that has failed or was abandoned counts until the next acknowledgement. REQUIRES: the
+  // writers call NoteSent() for each write, and NoteEnded() before its Note().
+  void ExcludeIdleTime() { waiting_since_ = Instant::Max(); }
+  void NoteSent(Instant due) {
+    ++in_flight_;
+    if (waiting_since_) waiting_since_ = std::min(*waiting_since_, due);
+  }
+  void NoteEnded(uint64_t count = 1) { in_flight_ -= count; }
+  // `first_due` returns when the first write was due that a writer cannot send yet.
+  void WatchOpening(std::function<Instant()> first_due) { opening_ = std::move(first_due); }
   void NoteBacklog(Operation operation, Duration age) { SeriesOf(operation).NoteBacklog(age); }
   // Segments that are known already are ignored.
   void NoteSegment(SegmentIndex index, Lsn base, const std::string& kind, Instant now);
@@ -101,7 +112,8 @@ class Meter {
   enum class State { kNew, kRunning, kGrace, kClosed };
 
   Series& SeriesOf(Operation operation) { return series_.at(static_cast<size_t>(operation)); }
-  void NoteAck(const Sample& sample);
+  void NoteAck(const Sample& sample, Instant since);
+  [[nodiscard]] Instant WaitingSince() const;
 
   State state_ = State::kNew;
   Operation writes_ = Operation::kAppend;
@@ -111,6 +123,9 @@ class Meter {
   std::vector<MeteredSegment> segments_;
   uint64_t acked_ = 0;
   Instant last_ack_;
+  uint64_t in_flight_ = 0;
+  std::optional<Instant> waiting_since_;  // none: idle time counts; Max(): nobody waits
+  std::function<Instant()> opening_;
   Lsn acked_end_;
   AckSeries acks_;
   Latencies recent_;

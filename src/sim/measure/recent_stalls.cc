@@ -4,11 +4,12 @@
 
 namespace vlog::measure {
 
-void RecentStalls::NoteAck(Lsn lsn, Instant sent, Instant now) {
+void RecentStalls::NoteAck(Lsn lsn, Instant sent, Instant now, Instant since) {
+  const Instant from = std::max(last_ack_, since);
   if (steps_.empty() || now - steps_.back().first_ack >= std::chrono::milliseconds(1)) {
     Step next = steps_.empty() ? Step() : steps_.back();
     next.first_ack = now;
-    next.longest = {last_ack_};
+    next.longest = {from};
     steps_.push_back(next);
   }
   if (steps_.size() > kMostSteps) {
@@ -16,7 +17,7 @@ void RecentStalls::NoteAck(Lsn lsn, Instant sent, Instant now) {
     forgot_ = true;
   }
   Step& step = steps_.back();
-  if (now - last_ack_ > step.longest.length) step.longest = {last_ack_, now - last_ack_};
+  if (now - from > step.longest.length) step.longest = {from, now - from};
   if (lsn >= step.end) {
     step.end = lsn + 1;
     step.sent = sent;

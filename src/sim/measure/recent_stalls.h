@@ -17,7 +17,8 @@ class RecentStalls {
   static constexpr size_t kMostSteps = 60'000;
 
   void Start(Instant now) { last_ack_ = now; }
-  void NoteAck(Lsn lsn, Instant sent, Instant now);
+  // As PauseFinder::NoteAck().
+  void NoteAck(Lsn lsn, Instant sent, Instant now, Instant since = Instant());
 
   // The longest stall from when the last record below `base` was sent until the first record from
   // `base` on was acknowledged. That covers a stall which ends with the old segment's last answers.

@@ -100,17 +100,19 @@ Tally& Series::FindTick(Duration since_start) {
   return timeline_[index];
 }
 
-void Series::NoteAnswer(Instant sent, Instant now, const RunTimes& times) {
-  if (pauses_.last_ack() >= times.end) return;
-  stall_ = std::max(stall_, now - std::max(pauses_.last_ack(), times.warm));
-  pauses_.NoteAck(sent, now);
+Instant Series::NoteStall(Instant now, Instant since, const RunTimes& times) {
+  const Instant from = since >= times.end ? now : std::max(pauses_.last_ack(), since);
+  stall_ = std::max(stall_, now - std::max(from, times.warm));
+  return from;
 }
 
-void Series::FinishStalls(Instant now, const RunTimes& times) {
+void Series::NoteAnswer(Instant sent, Instant now, Instant since, const RunTimes& times) {
+  if (pauses_.last_ack() < times.end) pauses_.NoteAck(sent, now, NoteStall(now, since, times));
+}
+
+void Series::FinishStalls(Instant now, Instant since, const RunTimes& times) {
   if (!timeline_.empty()) TickAt(times.end - times.start);
-  if (pauses_.last_ack() >= times.end) return;
-  stall_ = std::max(stall_, now - std::max(pauses_.last_ack(), times.warm));
-  pauses_.Finish(now);
+  if (pauses_.last_ack() < times.end) pauses_.Finish(now, NoteStall(now, since, times));
 }
 
 // A long distance makes operations old without a growing backlog, and a brief delay at the end
@@ -131,7 +133,10 @@ bool Series::IsSaturated(const RunTimes& times) const {
 OperationFigures Series::Summarize(Operation operation, const RunTimes& times) const {
   OperationFigures figures;
   figures.operation = operation;
-  figures.all = SliceOf("", times.end - times.warm, all());
+  const Tally whole = all();
+  figures.all = SliceOf("", times.end - times.warm, whole);
+  for (const auto& [bucket, count] : whole.latency.Rows(kFineBucketsPerOctave))
+    figures.histogram.push_back({bucket, count});
   figures.stall = stall_;
   figures.saturated = IsSaturated(times);
   figures.phases = SlicesOf(phases_, times.phases, times.start, times.end);

@@ -73,9 +73,10 @@ class Series {
 
   // One that ended `late`, after the run, adds no throughput. REQUIRES: it was due within the run.
   void Add(const Sample& sample, const RunTimes& times, bool late = false);
-  // For stalls. The one that spans the end of the run lasts until the next answer.
-  void NoteAnswer(Instant sent, Instant now, const RunTimes& times);
-  void FinishStalls(Instant now, const RunTimes& times);
+  // For stalls. None begins before `since`, and the one that spans the end of the run lasts until
+  // the next answer.
+  void NoteAnswer(Instant sent, Instant now, Instant since, const RunTimes& times);
+  void FinishStalls(Instant now, Instant since, const RunTimes& times);
   // An operation that does not hold back the load was this old at the end.
   void NoteBacklog(Duration age) { backlog_age_ = std::max(backlog_age_, age); }
 
@@ -96,6 +97,8 @@ class Series {
                                                            : FindTick(since_start);
   }
   Tally& FindTick(Duration since_start);
+  // Returns when the stall that ends `now` began.
+  Instant NoteStall(Instant now, Instant since, const RunTimes& times);
   bool IsSaturated(const RunTimes& times) const;
 
   std::vector<Tally> phases_;  // these two by the names of their periods

@@ -127,15 +127,20 @@ std::string Deviations(const ComparedFile& file, bool detailed) {
   std::string text;
   for (const Variant& variant : file.variants) {
     EventCounts sum;
+    trace::EventTotals totals;
     std::string example;
     for (const ComparedRun& run : variant.runs) {
       if (example.empty()) example = run.figures.failed_event;
+      totals.Add(run.figures.totals);
       sum.due += run.figures.events.due;
       sum.failed += run.figures.events.failed;
       sum.unstarted += run.figures.events.unstarted;
       sum.skipped += run.figures.events.skipped;
       sum.late += run.figures.events.late;
     }
+    // The simulator's summary has these counts.
+    if (!file.simulated && totals.faults + totals.swaps + totals.failovers + totals.elections > 0)
+      absl::StrAppend(&text, "  ", variant.Label(), ", all runs: ", totals.Text(), ".\n");
     if (!sum.Text().empty())
       absl::StrAppend(&text, "  ", variant.Label(), ", all runs: ", sum.Text(), ".\n");
     const auto failed = std::ranges::count(variant.runs, false, &ComparedRun::ok);

@@ -6,7 +6,8 @@ vlog_library(lab
           faults.cc faults_disks.cc hardware.cc
           lasting_faults.cc leader.cc lifecycle.cc lost_votes.cc
           machine_trials.cc observations.cc operators.cc other_logs.cc play.cc play_result.cc
-          progress_watch.cc read_scenarios.cc replica_oracle.cc run_inspector.cc run_key.cc run_report.cc
+          progress_watch.cc read_scenarios.cc replica_oracle.cc run_events.cc run_inspector.cc
+          run_key.cc run_report.cc
           replica_agreement.cc seed_runs.cc seed_tally.cc service_run.cc shrink.cc shrink_run.cc
           sim.cc sim_main.cc status_line.cc timeline.cc trace.cc workload_set.cc
   DEPS vlog_measure vlog_workloads

@@ -47,7 +47,16 @@ struct Actions::Doing {
   Status operator()(const scenario::Lose& lose) const {
     return self.faults_.Lose(lose.percent.value() / 100, lasts, lose.node);
   }
-  Status operator()(const scenario::Disk& disk) const { return self.faults_.Break(disk, lasts); }
+  Status operator()(const scenario::Disk& disk) const {
+    if (!disk.who) return self.faults_.Break(disk, lasts);
+    return self.ForEach(*disk.who, [&](const scenario::Process& who) {
+      if (who.role == Role::kClient)
+        return absl::FailedPreconditionError("a client leads the log, and it has no disk");
+      const StatusOr<uint64_t> node = self.faults_.NumberOf(who);
+      if (!node.ok()) return node.status();
+      return self.faults_.Break({NodeId(*node), disk.state, disk.lasts, disk.by}, lasts);
+    });
+  }
   Status operator()(const scenario::Clock& clock) const {
     scenario::Process who = clock.who.value_or(
         scenario::Process{Role::kNode, static_cast<uint32_t>(clock.node.value())});
@@ -189,9 +198,28 @@ Status Actions::Cut(scenario::Cut cut, Faults::Lasts lasts) {
   if (cut.to.empty())
     return absl::FailedPreconditionError("no node is on the other side of the partition");
   if (cut.one_way) Tell("one-way cut");
+  if (cut.with_clients) CutClientsAlong(cut, lasts);
   if (who.role != Role::kClient) return faults_.Cut(cut, lasts);
   for (const scenario::Process& each : Expand(who)) CutClient(each.number, cut, from_all, lasts);
   return absl::OkStatus();
+}
+
+void Actions::CutClientsAlong(const scenario::Cut& cut, Faults::Lasts lasts) {
+  const auto inside = [&](uint32_t client) {
+    return scenario_.ZoneOfClient(client) == cut.who->zone;
+  };
+  for (uint32_t client = 1; client <= scenario_.CountClients(); ++client) {
+    std::vector<std::string> others;
+    for (const NodeId node : inside(client) ? cut.to : cut.from)
+      others.push_back(NodeWorld::Host(node.value()));
+    // Only the processes of a service speak to each other, and they are the last clients.
+    const bool speaks = inside(client) && scenario_.ServiceProcessOf(client);
+    for (uint32_t other = scenario_.CountClients(); speaks && scenario_.ServiceProcessOf(other);
+         --other) {
+      if (!inside(other)) others.push_back(clients_.HostOf(other));
+    }
+    faults_.CutClient(clients_.HostOf(client), others, cut, lasts);
+  }
 }
 
 void Actions::CutClient(uint32_t number, const scenario::Cut& cut, bool from_all,
@@ -239,6 +267,7 @@ Status Actions::ResolveRoles(scenario::Event* event, uint64_t pick) const {
           if (each.from.empty() && !each.who) each.who = {Role::kAny};
           if (each.who) return Resolve(&*each.who, pick);
         } else if constexpr (std::is_same_v<Each, scenario::Clock> ||
+                             std::is_same_v<Each, scenario::Disk> ||
                              std::is_same_v<Each, scenario::Restart>) {
           if (each.who) return Resolve(&*each.who, pick);
         } else if constexpr (requires { each.who; }) {

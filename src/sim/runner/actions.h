@@ -50,6 +50,8 @@ class Actions {
   Status Pause(const scenario::Process& who, Faults::Lasts lasts);
   Status ChangeClock(const scenario::Process& who, const scenario::Clock& clock);
   void CutClient(uint32_t number, const scenario::Cut& cut, bool from_all, Faults::Lasts lasts);
+  // Cuts each client off from the side of `cut` that its zone is not on.
+  void CutClientsAlong(const scenario::Cut& cut, Faults::Lasts lasts);
   Status Cut(scenario::Cut cut, Faults::Lasts lasts);
   Status Resolve(scenario::Process* who, uint64_t pick) const;
   Status KillClient(uint32_t number, Faults::Lasts lasts);

@@ -42,6 +42,15 @@ Clients::Clients(const scenario::Scenario& scenario, NodeWorld& nodes, HistoryRe
             }
             return false;
           }) {
+  seen.meter().WatchOpening([this] {
+    Instant first = Instant::Max();
+    const uint32_t writers = scenario_.read_percent.value() < 100 ? scenario_.write.writers : 0;
+    for (uint32_t i = 0; i < writers; ++i) {
+      if (all_[i].restarted && IsOpening(i + 1))
+        first = std::min(first, FirstDue(schedule_, i, writers, *all_[i].restarted));
+    }
+    return first;
+  });
   if (scenario.poisson) schedule_.UsePoissonArrivals(world_.Stream("arrivals").Next());
   for (const auto& workload : workloads) {
     for (uint32_t index = 0; index < workload->context().run.clients; ++index) {

@@ -68,6 +68,9 @@ Experiment::Experiment(const scenario::Scenario& scenario, uint64_t seed, const 
       life_(world().BeginLife()) {
   if (options.history) history_.KeepLines();
   world().SetInspector(&inspector_);
+  inspector_.WatchElections([this](const env::Election& election) {
+    if (election.loglet.log == watched_) seen_.OnElected(election.loglet, progress_.RunningNode());
+  });
   faults_.BeforeDamage([this](uint64_t node) { oracle_.NoteDamage(node); });
   nodes_.SetClientKinds(options.kinds.clients);
   SetUpHardware(scenario, &nodes_);
@@ -323,6 +326,8 @@ void Experiment::Happen(size_t number, uint64_t occurrence, Actions& actions) {
   }
   Duration at = world().now() - seen_.start();  // some take a while
   const size_t swaps = Swaps().size();
+  const size_t losses = faults_.lost_caches().size();
+  const uint64_t leader = scenario::NamesLeader(event) ? RolesNow().leader : 0;
   if (const Status done = actions.Do(&event, pick); !done.ok()) {
     failed_event_ = scenario::Print(TimedEvent{scenario::At{at}, event}) + ": " + Message(done);
     ++(procedure ? events_.skipped : events_.failed);
@@ -336,7 +341,8 @@ void Experiment::Happen(size_t number, uint64_t occurrence, Actions& actions) {
   ++times_[number];
   history_.Note(scenario::Print(event));
   AddToTimeline(scenario::Print(event));
-  seen_.OnEvent(number, event);
+  seen_.OnEvent(number, event, leader);
+  if (faults_.lost_caches().size() > losses) inspector_.CheckAfterLies();
   availability_.OnEvent(world().now() - seen_.start(), event);
   report_.happened.emplace_back(number, scenario::Print(TimedEvent{scenario::At{at}, event}));
 }

@@ -3,6 +3,7 @@
 #include "absl/strings/str_join.h"
 #include "sim/runner/expectations.h"
 #include "sim/runner/experiment_run.h"
+#include "sim/runner/run_events.h"
 #include "sim/runner/trace.h"
 #include "sim/scenario/parse.h"
 
@@ -30,9 +31,11 @@ void Experiment::AwaitAnswers() {
 void Experiment::CountEvents() {
   // One swap may be in progress at the end. Any others have lost to their rivals until then.
   int late = 0;
+  std::vector<bool> counted;
   for (const SwapRun& run : Swaps()) {
     const bool won =
         run.result && run.result->ok() && (run.ended <= seen_.meter().times().end || late++ == 0);
+    counted.push_back(won);
     if (run.result) ++(won ? report_.swaps : events_.failed);
     if (run.result && !run.result->ok()) failed_event_ = "a swap: " + Message(*run.result);
     if (run.begun == Instant::Max()) ++events_.unstarted;
@@ -45,6 +48,7 @@ void Experiment::CountEvents() {
     ++events_.due;
     ++events_.unstarted;
   }
+  report_.figures.SetHappened(ListEvents(seen_, roles_, Swaps(), counted, faults_.troubles()));
   report_.figures.events = events_;
   report_.figures.failed_event = failed_event_;
 }
@@ -215,6 +219,7 @@ void Experiment::Finish() {
       seen_.acked() + served_ + reads == 0 && !may_be_vacuous_ && scenario_.service.empty())
     Fail("vacuous", "no append was acknowledged");
   Judge();
+  if (!report_.ok()) report_.why += faults_.DescribeLies();
   report_.trace_hash = world().trace_hash();
   report_.steps = world().steps();
   report_.acked = seen_.acked() + served_;
@@ -226,6 +231,7 @@ void Experiment::Finish() {
         scenario_,
         seen_,
         Swaps(),
+        report_.figures.happened,
         faults_.troubles(),
         tap_->frames(),
         report_.ended,

@@ -28,6 +28,9 @@ struct Trouble {
   Instant to = Instant::Max();
 };
 
+// The words of a node that has stopped by itself.
+inline constexpr const char* kShutDown = "shut down";
+
 // Thread rule: the world's; nothing here runs inside a step of it.
 class Faults {
  public:
@@ -78,6 +81,11 @@ class Faults {
   // Whether a stale copy is in the place of the node's disk.
   bool RunsOnACopy(uint64_t node) const { return copies_.Replaces(node); }
   bool HasClone(uint64_t node) const { return copies_.Clones(node); }
+  [[nodiscard]] bool HasLyingDisk() const { return !lies_.empty(); }
+  // The nodes whose disks have lost power while they lied, once for each time.
+  [[nodiscard]] const std::vector<uint64_t>& lost_caches() const { return lost_caches_; }
+  // Names them, for the end of a failure's message; "" if there are none.
+  [[nodiscard]] std::string DescribeLies() const;
   // When a fault last began or ended.
   Instant changed_at() const { return changed_at_; }
   // Whether a client is cut off from any node.
@@ -114,6 +122,8 @@ class Faults {
   void Damage(uint64_t node, scenario::Disk::State how);
   void Wipe(uint64_t node);
   void PutOldDiskIn(uint64_t node);
+  // After a power loss, a disk that lies holds what it held when it began to.
+  void LoseCache(uint64_t node);
   void SetLoss();
   // Returns a function that undoes it.
   std::function<void()> Block(const std::string& from, const std::string& to, bool refuses);
@@ -145,6 +155,13 @@ class Faults {
   std::map<uint64_t, int> failed_starts_;
   std::map<uint64_t, std::unique_ptr<env::SimDiskImage>> old_disks_;
   std::map<uint64_t, std::unique_ptr<env::SimDiskImage>> real_disks_;  // while an old one is in
+  struct Lie {
+    DiskId disk;
+    std::unique_ptr<env::SimDiskImage> platter;
+  };
+  std::map<uint64_t, Lie> lies_;
+  std::vector<uint64_t> lost_caches_;
+  std::set<uint64_t> rolled_back_;  // of those, the nodes whose disks have not been replaced for it
   std::vector<Trouble> troubles_;
   uint64_t turns_ = 0;
   Instant changed_at_;

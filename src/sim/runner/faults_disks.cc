@@ -1,6 +1,9 @@
 // The faults of disks.
 #include "sim/runner/faults.h"
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
 namespace vlog::testing {
 
 using scenario::Disk;
@@ -18,6 +21,8 @@ Status Faults::Break(const Disk& disk, Lasts lasts) {
   if (copies_.busy()) return NotNow("another stale or cloned disk is being tested");
   if (disk.state == Disk::State::kHangs && !hung_.insert(node).second)
     return NotNow("the disk is already hung");
+  if (disk.state == Disk::State::kLies && lies_.contains(node))
+    return NotNow("the disk lies already");
   bad_disks_.insert(node);
   env::SimDiskImage& image = nodes_.image(node);
   std::function<void()> undo;
@@ -38,6 +43,10 @@ Status Faults::Break(const Disk& disk, Lasts lasts) {
         hung_.erase(node);
         nodes_.image(node).SetHung(false);
       };
+      break;
+    case Disk::State::kLies:
+      lies_[node] = {nodes_.FormattedDisk(node), image.Copy()};
+      undo = [this, node] { lies_.erase(node); };
       break;
     case Disk::State::kStale:
     case Disk::State::kCloned:
@@ -66,11 +75,35 @@ Status Faults::Break(const Disk& disk, Lasts lasts) {
   }
   std::string words = disk.state == Disk::State::kSlow ? "slow disk" : "full disk";
   if (disk.state == Disk::State::kHangs) words = "hung disk";
+  if (disk.state == Disk::State::kLies) words = "lying disk";
   UndoAt(EndOf(world_.now(), lasts), [undo, over = Tell(Trouble::Kind::kDisk, node, words)] {
     over();
     undo();
   });
   return absl::OkStatus();
+}
+
+void Faults::LoseCache(uint64_t node) {
+  const auto lie = lies_.find(node);
+  // Another disk may have taken its place.
+  if (lie == lies_.end() || lie->second.disk != nodes_.FormattedDisk(node) ||
+      real_disks_.contains(node) || copies_.Replaces(node))
+    return;
+  before_damage_(node);
+  nodes_.SwapDisk(node, lie->second.platter->Copy());
+  nodes_.image(node).BelongTo(NodeWorld::Host(node));
+  nodes_.RetuneDisk(node);
+  nodes_.image(node).SetHung(hung_.contains(node));
+  lost_caches_.push_back(node);
+  rolled_back_.insert(node);
+}
+
+std::string Faults::DescribeLies() const {
+  const std::set<uint64_t> nodes(lost_caches_.begin(), lost_caches_.end());
+  if (nodes.empty()) return "";
+  return absl::StrCat(nodes.size() == 1 ? "; the disk of node " : "; the disks of nodes ",
+                      absl::StrJoin(nodes, ", "),
+                      " had acknowledged fsyncs early, and lost those writes in a crash");
 }
 
 // One file of the journal, anywhere.

@@ -2,11 +2,15 @@
 
 #include <algorithm>
 
+#include "sim/runner/other_logs.h"
+#include "sim/world/lab_client.h"
+
 namespace vlog::testing {
 
 void Observations::Start(const scenario::Scenario& scenario) {
   started_ = true;
   meter_.KeepNoSamples();
+  if (WatchedLog(scenario) == kLabLog) meter_.ExcludeIdleTime();
   meter_.Start(world_.now(), world_.now() + scenario.end, scenario.warmup,
                WritesOf(scenario.target));
 }
@@ -66,8 +70,8 @@ bool Observations::HasOpenOperations() const {
   return std::ranges::any_of(open_operations_, [](const auto& call) { return !call.expired(); });
 }
 
-void Observations::OnEvent(size_t number, const scenario::Event& event) {
-  events_.push_back({world_.now(), number, event});
+void Observations::OnEvent(size_t number, const scenario::Event& event, uint64_t leader) {
+  events_.push_back({world_.now(), number, event, leader});
   meter_.EndEvent(meter_.BeginEvent(trace::PauseFinder::Until::kAnswer, world_.now()),
                   world_.now());
   const auto* phase = std::get_if<scenario::Phase>(&event);

@@ -35,6 +35,13 @@ struct SeenEvent {
   Instant at;
   size_t number = 0;  // of the scenario's events
   scenario::Event event;
+  uint64_t leader = 0;  // the node that the word `leader` in it stood for
+};
+
+struct SeenElection {
+  Instant at;
+  LogletId loglet;
+  NodeId node;
 };
 
 class Observations {
@@ -61,7 +68,10 @@ class Observations {
   void OnAnswer(const std::string& host) { answered_[host] = world_.now(); }
   Instant AnsweredAt(const std::string& host) { return answered_[host]; }
   void OnStaleRead() { ++stale_reads_; }
-  void OnEvent(size_t number, const scenario::Event& event);
+  void OnEvent(size_t number, const scenario::Event& event, uint64_t leader);
+  void OnElected(const LogletId& loglet, NodeId node) {
+    elections_.push_back({world_.now(), loglet, node});
+  }
   void OnFault(const std::string& fault, bool during_swap);
   void OnChain(Version version, const virtuallog::Chain& chain);
 
@@ -77,6 +87,7 @@ class Observations {
   measure::Deliveries& deliveries() { return deliveries_; }
   const std::vector<SeenAppend>& appends() const { return appends_; }
   const std::vector<SeenEvent>& events() const { return events_; }
+  const std::vector<SeenElection>& elections() const { return elections_; }
   // By index.
   const std::map<SegmentIndex, SeenSegment>& segments() const { return segments_; }
   // Of workloads, from before the end.
@@ -109,6 +120,7 @@ class Observations {
   std::set<std::weak_ptr<measure::TimedCall>, std::owner_less<>> open_operations_;
   std::map<std::string, Instant> answered_;
   std::vector<SeenEvent> events_;
+  std::vector<SeenElection> elections_;
   std::map<std::string, FaultCount> faults_;  // acked_after: how many were acknowledged before
   Version version_;
   std::map<SegmentIndex, SeenSegment> segments_;

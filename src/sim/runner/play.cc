@@ -253,6 +253,7 @@ int Play::PlayScenario(const std::string& file, const scenario::Scenario& scenar
   const std::string gaps =
       options_.one_seed ? "" : tally.Gaps(as_written ? built_in_ : nullptr, options_.seconds > 0);
   Say((!brief() ? result.Text() : options_.one_seed ? "" : tally.Summary()) + gaps);
+  if (!brief() && !IsOutputTaken(options_)) Say(result.EventText());
   for (const auto& [fault, count] : result.faults()) faults_[fault].Add(count);
   uint64_t shown = broken != nullptr ? broken->seed : first;
   if (broken != nullptr && !brief()) TellHowToRepeat(file, scenario, shown);

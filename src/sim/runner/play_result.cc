@@ -48,8 +48,8 @@ void PlayResult::Add(uint64_t seed, const RunReport& report) {
   if (seeds_++ == 0) first_seed_ = seed;
   acked_ += report.acked;
   failed_appends_ += report.failed;
-  swaps_ += report.swaps;
-  swaps_under_load_ += report.SwapsUnderLoad();
+  totals_.Add(report.figures.totals);
+  events_ = seeds_ == 1 ? report.figures.happened : std::vector<trace::RunEvent>();
   if (report.longest_pause > longest_pause_) {
     longest_pause_ = report.longest_pause;
     pause_seed_ = seed;
@@ -119,14 +119,12 @@ std::string PlayResult::Text() const {
   std::string text =
       absl::StrCat(NameOf(file_, scenario_), ok() ? ": ok" : ": FAILED", ", ", seeds, ", ", acked_,
                    scenario_.service.empty() ? " appends acknowledged, " : " reports of progress, ",
-                   swaps_, " swaps");
+                   totals_.Text());
   if (failed_appends_ > 0) absl::StrAppend(&text, ", ", failed_appends_, " appends failed");
   if (longest_pause_ > Duration(0)) {
     absl::StrAppend(&text, ", longest write stall ", Milliseconds(longest_pause_), " (seed ",
                     pause_seed_, ")");
   }
-  if (swaps_under_load_ > swaps_)
-    absl::StrAppend(&text, "; the segment changed ", swaps_under_load_, " times under load");
   absl::StrAppend(&text, "; mode ", scenario_.ModeName(), "\n");
   for (const auto& [rule, broken] : broken_) text += Text(rule, broken);
   for (size_t event : missing_) {

@@ -42,6 +42,8 @@ class PlayResult {
   const std::map<std::string, FaultCount>& faults() const { return faults_; }
   // Some lines, each with its end.
   std::string Text() const;
+  // What happened, if there was only one seed.
+  [[nodiscard]] std::string EventText() const { return trace::EventLines(events_); }
 
  private:
   std::string Text(const std::string& rule, const BrokenRule& broken) const;
@@ -56,8 +58,8 @@ class PlayResult {
   uint64_t failed_ = 0;
   uint64_t acked_ = 0;
   uint64_t failed_appends_ = 0;
-  uint64_t swaps_ = 0;
-  uint64_t swaps_under_load_ = 0;
+  trace::EventTotals totals_;
+  std::vector<trace::RunEvent> events_;  // while there is only one seed
   Duration longest_pause_{0};
   uint64_t pause_seed_ = 0;
   std::vector<uint64_t> happened_;  // of the scenario's events

@@ -23,7 +23,15 @@ void ProgressWatch::Stop() {
   env::ChildRuns::Beat(0, "");
 }
 
+NodeId ProgressWatch::RunningNode() const {
+  for (const uint64_t node : members_) {
+    if (nodes_.IsUp(node) && nodes_.env(node).life() == running_) return NodeId(node);
+  }
+  return {};
+}
+
 void ProgressWatch::OnStep(env::LifeId life) {
+  running_ = life;
   const int64_t moment = nodes_.world.now().since_start() / std::chrono::milliseconds(1);
   if (std::exchange(moment_, moment) != moment) steps_ = 0;
   env::ChildRuns::Beat(static_cast<uint64_t>(moment), NameOf(life));
@@ -36,10 +44,8 @@ void ProgressWatch::OnStep(env::LifeId life) {
 
 const std::string& ProgressWatch::NameOf(env::LifeId life) {
   auto [name, unknown] = names_.try_emplace(life, "the simulated network or a workload's helper");
-  for (auto node = members_.begin(); unknown && node != members_.end(); ++node) {
-    if (nodes_.IsUp(*node) && nodes_.env(*node).life() == life)
-      name->second = absl::StrCat("node ", *node);
-  }
+  if (const NodeId node = unknown ? RunningNode() : NodeId(); node != NodeId())
+    name->second = absl::StrCat("node ", node.value());
   return name->second;
 }
 

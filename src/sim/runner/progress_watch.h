@@ -23,6 +23,8 @@ class ProgressWatch {
 
   void Name(env::LifeId life, const std::string& host) { names_[life] = "the client " + host; }
   void Stop();
+  // The node whose step is running; 0: none.
+  [[nodiscard]] NodeId RunningNode() const;
 
  private:
   void OnStep(env::LifeId life);
@@ -32,6 +34,7 @@ class ProgressWatch {
   const std::set<uint64_t>& members_;
   RunReport& report_;
   uint64_t most_steps_;
+  env::LifeId running_ = 0;
   int64_t moment_ = -1;  // in simulated milliseconds
   uint64_t steps_ = 0;   // in that moment
   std::map<env::LifeId, std::string> names_;

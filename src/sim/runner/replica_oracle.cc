@@ -57,16 +57,21 @@ server::Node* ReplicaOracle::Running(uint64_t node) const {
 
 bool ReplicaOracle::IsExcused(const loglets::NodeLife& replica) const {
   const uint64_t node = replica.node.value();
-  return !members_.contains(node) || lost_votes_.Include(replica.node) ||
+  const bool lied = after_lies_ && std::ranges::count(faults_.lost_caches(), node) > 0;
+  return !members_.contains(node) || (lost_votes_.Include(replica.node) && !lied) ||
          faults_.RunsOnACopy(node) ||
          (replica.disk != DiskId() && replica.disk != nodes_.FormattedDisk(node));
 }
 
 bool ReplicaOracle::HasClone(NodeId node) const { return faults_.HasClone(node.value()); }
 
-std::unique_ptr<DurableJournal> ReplicaOracle::ReadDisk(uint64_t node) const {
-  if (!nodes_.HasDisk(node) || nodes_.image(node).used() > kLargestCopiedDisk) return nullptr;
-  auto disk = std::make_unique<DurableJournal>(nodes_.image(node), kinds_);
+bool ReplicaOracle::HasLyingDisk() const { return faults_.HasLyingDisk(); }
+
+std::shared_ptr<DurableJournal> ReplicaOracle::ReadDisk(uint64_t node) const {
+  if (after_lies_ && after_lies_->contains(node)) return after_lies_->at(node);
+  if (!nodes_.HasDisk(node) || (!after_lies_ && nodes_.image(node).used() > kLargestCopiedDisk))
+    return nullptr;
+  auto disk = std::make_shared<DurableJournal>(nodes_.image(node), kinds_);
   return disk->view() == nullptr ? nullptr : std::move(disk);
 }
 
@@ -213,11 +218,24 @@ std::string ReplicaOracle::FindUndurable(const env::Acknowledgement& record, Evi
       "offset ", record.offset.value(), " of ",
       record.part == 0 ? record.kind : absl::StrCat("stripe ", record.part, " of"), " segment ",
       record.loglet.segment.value(), " of the log '", record.loglet.log,
-      "' would have survived a power failure on ", holders.count(), " of the ", wanted,
-      " replicas that it needs",
+      after_lies_ ? "' is left on " : "' would have survived a power failure on ", holders.count(),
+      " of the ", wanted, " replicas that it needs",
       holders.nodes.empty()
           ? ""
           : " (node " + client::Listed({holders.nodes.begin(), holders.nodes.end()}) + ")");
+}
+
+std::string ReplicaOracle::FindLostToLies(const std::vector<env::Acknowledgement>& records) {
+  after_lies_.emplace();
+  for (const uint64_t node : members_) {
+    if (Running(node) == nullptr) after_lies_->emplace(node, ReadDisk(node));
+  }
+  std::string lack;
+  for (size_t i = 0; i < records.size() && lack.empty(); ++i)
+    lack = FindUndurable(records[i], Evidence::kJournalsOrDisks);
+  after_lies_.reset();
+  TakeEffort();
+  return lack;
 }
 
 std::vector<NodeId> ReplicaOracle::HoldersOf(const LogletId& id, Offset offset) const {

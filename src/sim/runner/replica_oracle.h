@@ -43,6 +43,10 @@ class ReplicaOracle {
   // Says so if fewer replicas than its type promises would keep the record in a power failure now.
   // "" otherwise, and for a record that is trimmed.
   std::string FindUndurable(const env::Acknowledgement& record, Evidence evidence);
+  // The same for the first of these records that a disk which lied has left with too few copies.
+  // Such a disk is no excuse here.
+  std::string FindLostToLies(const std::vector<env::Acknowledgement>& records);
+  [[nodiscard]] bool HasLyingDisk() const;
   // The same if a write quorum could forget the term. It reads no disk.
   std::string FindUndurable(const env::Election& election) const;
   // The same if a write quorum could be without the seal. `answered`: the log servers that have
@@ -83,12 +87,12 @@ class ReplicaOracle {
   [[nodiscard]] server::Node* Running(uint64_t node) const;
   [[nodiscard]] bool IsExcused(const loglets::NodeLife& replica) const;
   // Null if the disk is missing, too large or unreadable.
-  [[nodiscard]] std::unique_ptr<DurableJournal> ReadDisk(uint64_t node) const;
+  [[nodiscard]] std::shared_ptr<DurableJournal> ReadDisk(uint64_t node) const;
   Holders FindHolders(const env::Acknowledgement& record, const loglets::Needs& group,
                       size_t wanted, Evidence evidence);
   // As the metastore's voters have it. None if the disk of one that is down cannot be read.
   [[nodiscard]] std::optional<virtuallog::Chain> NewestChain(const std::string& log) const;
-  using Disks = std::map<uint64_t, std::unique_ptr<DurableJournal>>;
+  using Disks = std::map<uint64_t, std::shared_ptr<DurableJournal>>;
   std::string FindDisagreement(const Disks& disks, const LogletId& id, Offset end) const;
 
   NodeWorld& nodes_;
@@ -98,6 +102,7 @@ class ReplicaOracle {
   const server::Hostables kinds_;
   std::set<std::string> visible_kinds_;  // whose Salvage() has shown something
   LostVotes lost_votes_;
+  std::optional<Disks> after_lies_;  // during FindLostToLies(): those of the nodes that are down
   uint64_t effort_ = 0;
 };
 

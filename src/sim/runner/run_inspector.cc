@@ -64,6 +64,7 @@ void RunInspector::Compare(const std::string& subject, const std::string& value,
 }
 
 void RunInspector::OnElected(const env::Election& election) {
+  if (elected_) elected_(election);
   const std::string lack = oracle_.FindUndurable(election);
   if (!lack.empty()) report_.Fail(kDurabilityRule, "when its leader was elected, " + lack);
 }
@@ -113,7 +114,13 @@ void RunInspector::OnRecovered(const env::Promiser& who, const env::Promise& hel
                                              who.subject, ", which it had answered with"));
 }
 
+void RunInspector::CheckAfterLies() {
+  const std::string lack = oracle_.FindLostToLies(doubtful_);
+  if (!lack.empty()) report_.Fail(kDurabilityRule, "after it was acknowledged, " + lack);
+}
+
 void RunInspector::OnAcknowledged(env::Acknowledgement batch) {
+  if (oracle_.HasLyingDisk()) doubtful_.push_back(batch);
   if (batch.after_seal) return due_.push_back(std::move(batch));
   const uint64_t one_in = kAcknowledgementsACheck * (measures_ ? kRarerWhenMeasuring : 1);
   if (skips_ > 0) {

@@ -41,6 +41,13 @@ class RunInspector final : public env::Inspector {
   void OnApplied(const env::AppliedEntry& entry) override;
   void OnReplicaStopped(const std::string& process, const Status& why) override;
 
+  void WatchElections(std::function<void(const env::Election&)> tell) {
+    elected_ = std::move(tell);
+  }
+  // After a disk that lies has lost power. Fails the run unless each batch that was acknowledged
+  // while a disk lied still has its promised copies.
+  void CheckAfterLies();
+
   // After each step.
   void Turn() {
     if (!due_.empty()) CheckAcknowledged();
@@ -58,6 +65,8 @@ class RunInspector final : public env::Inspector {
   std::minstd_rand dice_;  // The run must not depend on the samples.
   std::map<std::string, std::string> agreed_;
   std::set<std::string> service_;  // the names of its processes
+  std::function<void(const env::Election&)> elected_;
+  std::vector<env::Acknowledgement> doubtful_;  // acknowledged while a disk lied
   ReplicaAgreement replicas_;
   // The last answered promise of each replica, by subject.
   std::map<std::string, std::map<Replica, env::Promise>> promises_;

@@ -43,19 +43,6 @@ std::vector<trace::Append> AppendsOf(const TraceInput& input) {
   return appends;
 }
 
-std::vector<trace::Mark> MarksOf(const TraceInput& input) {
-  std::vector<trace::Mark> marks;
-  size_t swap = 0;
-  for (const SeenEvent& event : input.seen.events()) {
-    std::string host;
-    if (std::holds_alternative<scenario::Swap>(event.event) && swap < input.swaps.size()) {
-      host = Operators::HostOf(input.swaps[swap++].operator_number);
-    }
-    marks.push_back({event.at, std::move(host), event.event});
-  }
-  return marks;
-}
-
 }  // namespace
 
 std::string MakeTrace(const TraceInput& input) {
@@ -73,7 +60,7 @@ std::string MakeTrace(const TraceInput& input) {
     const virtuallog::Segment& segment = seen.segment;
     run.segments[index] = {index, segment.base, segment.made.kind, segment.made.reason, seen.from};
   }
-  run.marks = MarksOf(input);
+  run.events = input.events;
   for (const SwapRun& swap : input.swaps) {
     if (!swap.result || !swap.result->ok()) continue;
     trace::Change change{swap.segment, *swap.times, std::nullopt};

@@ -19,6 +19,7 @@ struct TraceInput {
   const scenario::Scenario& scenario;
   const Observations& seen;
   const std::vector<SwapRun>& swaps;
+  const std::vector<trace::RunEvent>& events;
   const std::vector<Trouble>& troubles;
   const trace::SeenFrames& frames;
   Duration end;      // of the run

@@ -88,7 +88,7 @@ DrawnEvent Agenda::Draw(size_t line, uint64_t occurrence) const {
   if (swap != nullptr && swap->kinds[0] == kAnyKind)
     swap->kinds[0] = kinds_[dice() % kinds_.size()];
   auto* disk = std::get_if<Disk>(&drawn.event);
-  if (disk != nullptr && disk->node == NodeId()) disk->node = weak_disk_;
+  if (disk != nullptr && !disk->who && disk->node == NodeId()) disk->node = weak_disk_;
   return drawn;
 }
 

@@ -86,7 +86,9 @@ struct NamesChecker {
     return e.verb == Admin::Verb::kRecreate ? NeedsWriters(scenario) : Check(e.who);
   }
   Status operator()(const Trim&) const { return NeedsWriters(scenario); }
-  Status operator()(const Disk& e) const { return CheckNode(scenario, e.node); }
+  Status operator()(const Disk& e) const {
+    return e.who ? Check(*e.who) : CheckNode(scenario, e.node);
+  }
   Status operator()(const Restart& e) const {
     if (e.version > scenario.service.newest_version)
       return Refused(

@@ -181,7 +181,7 @@ Scenario Drawn(Scenario scenario, uint64_t seed, const std::vector<std::string>&
     const auto* disk = std::get_if<Disk>(&each.event);
     bool excluded = destroys
                         ? std::holds_alternative<Admin>(each.event)
-                        : disk != nullptr && !disk->passes() && disk->state != Disk::State::kFails;
+                        : disk != nullptr && disk->harms() && disk->state != Disk::State::kFails;
     if (Repeats(each.when) && (drops() || (both && excluded))) continue;
     if (share > 0 && !CheckEvent(scenario, each).ok()) continue;
     events.push_back(each);

@@ -60,6 +60,8 @@ std::string Text(Disk::State state) {
       return "stale";
     case Disk::State::kCloned:
       return "cloned";
+    case Disk::State::kLies:
+      return "lies";
     case Disk::State::kOld:
       break;
   }
@@ -77,7 +79,7 @@ struct EventPrinter {
   std::string operator()(const Cut& e) const {
     std::string who = e.who ? Text(*e.who) : e.from.empty() ? "any" : scenario::Text(e.from);
     who.insert(0, e.refuses ? "refuse " : "cut ");
-    if (e.to.empty()) return who + Lasts(e.lasts);
+    if (e.to.empty()) return who + (e.with_clients ? " with clients" : "") + Lasts(e.lasts);
     return absl::StrCat(who, e.one_way ? " > " : " | ", scenario::Text(e.to), Lasts(e.lasts));
   }
   std::string operator()(const Lose& e) const {
@@ -85,8 +87,9 @@ struct EventPrinter {
            (e.node == NodeId() ? "" : absl::StrCat(" at ", e.node.value())) + Lasts(e.lasts);
   }
   std::string operator()(const Disk& e) const {
-    return absl::StrCat("disk ", e.node == NodeId() ? "any" : std::to_string(e.node.value()), " ",
-                        Text(e.state), e.by ? " by " + scenario::Text(*e.by) : "", Lasts(e.lasts));
+    const std::string node = e.node == NodeId() ? "any" : std::to_string(e.node.value());
+    return absl::StrCat("disk ", e.who ? Text(*e.who) : node, " ", Text(e.state),
+                        e.by ? " by " + scenario::Text(*e.by) : "", Lasts(e.lasts));
   }
   std::string operator()(const Clock& e) const {
     const bool back = e.by < Duration(0) || e.percent.value_or(0) < 0;

@@ -53,13 +53,20 @@ std::optional<Process> AcceptServiceProcess(LineReader& in) {
   return std::nullopt;
 }
 
-// One of those, `leader`, `follower`, `zone NAME` or `client N`.
-std::optional<Process> AcceptRole(LineReader& in) {
+// `leader`, `follower` or `zone NAME`.
+std::optional<Process> AcceptNodeRole(LineReader& in) {
   using Role = Process::Role;
-  if (std::optional<Process> who = AcceptServiceProcess(in)) return who;
   if (in.Accept("leader")) return Process{Role::kLeader, 0};
   if (in.Accept("follower")) return Process{Role::kFollower, 0};
   if (in.Accept("zone")) return Process{Role::kZone, 0, in.ExpectName("the name of a zone")};
+  return std::nullopt;
+}
+
+// One of those two, or `client N`.
+std::optional<Process> AcceptRole(LineReader& in) {
+  using Role = Process::Role;
+  if (std::optional<Process> who = AcceptServiceProcess(in)) return who;
+  if (std::optional<Process> who = AcceptNodeRole(in)) return who;
   if (!in.Accept("client")) return std::nullopt;
   if (in.Accept("any")) return Process{Role::kClient, 0};
   return Process{Role::kClient, static_cast<uint32_t>(ReadWhole(in, kClients))};
@@ -84,6 +91,12 @@ Event ReadCut(LineReader& in, bool refuses) {
   }
   cut.who = AcceptRole(in);
   if (!cut.who) cut.from = ReadNodes(in);
+  if (cut.who && cut.who->role == Process::Role::kZone && in.Accept("with")) {
+    in.Expect("clients");
+    cut.with_clients = true;
+    cut.lasts = ReadLasts(in);
+    return cut;
+  }
   cut.one_way = in.Accept(">");
   if (!cut.one_way && !in.Accept("|")) {
     if (!cut.who) in.Wrong();
@@ -123,13 +136,15 @@ Disk::State ReadDiskState(LineReader& in) {
   if (in.Accept("hangs")) return State::kHangs;
   if (in.Accept("stale")) return State::kStale;
   if (in.Accept("cloned")) return State::kCloned;
+  if (in.Accept("lies")) return State::kLies;
   in.Expect("old");
   return State::kOld;
 }
 
 Event ReadDisk(LineReader& in) {
   Disk disk;
-  if (!in.Accept("any")) disk.node = ReadNode(in);
+  disk.who = in.Accept("all") ? Process{Process::Role::kAll} : AcceptNodeRole(in);
+  if (!disk.who && !in.Accept("any")) disk.node = ReadNode(in);
   disk.state = ReadDiskState(in);
   if (disk.state == Disk::State::kSlow && in.Accept("by")) disk.by = ReadSpan(in, Duration(1));
   if (disk.passes()) disk.lasts = ReadLasts(in);

@@ -17,7 +17,7 @@ bool Scenario::Measures() const {
 bool Scenario::HarmsDisks() const {
   return std::ranges::any_of(events, [](const TimedEvent& each) {
     const auto* disk = std::get_if<Disk>(&each.event);
-    return disk != nullptr && !disk->passes();
+    return disk != nullptr && disk->harms();
   });
 }
 

@@ -26,8 +26,8 @@ bool PauseFinder::Settles(const Event& event, Instant sent) {
   return event.until == Until::kNextAck || sent >= event.end;
 }
 
-void PauseFinder::NoteAck(Instant sent, Instant now) {
-  Finish(now);
+void PauseFinder::NoteAck(Instant sent, Instant now, Instant since) {
+  Finish(now, since);
   for (size_t i = 0; i < open_.size();) {
     Event& event = events_[open_[i]];
     if (!event.answered_at && sent >= event.begin) event.answered_at = now;
@@ -42,17 +42,18 @@ void PauseFinder::NoteAck(Instant sent, Instant now) {
   last_ack_ = now;
 }
 
-void PauseFinder::Finish(Instant now) {
+void PauseFinder::Finish(Instant now, Instant since) {
   constexpr size_t kKept = 4;
-  const Pause pause{last_ack_, now - last_ack_};
-  if (pause.length <= Duration(0)) return;
+  const Instant from = std::max(last_ack_, since);
+  if (from >= now) return;
+  const Pause pause{from, now - from};
   auto shorter = [&pause](const Pause& other) { return other.length < pause.length; };
   for (size_t event : open_) {
     if (shorter(events_[event].pause)) events_[event].pause = pause;
   }
   for (auto phase = phases_.rbegin(); phase != phases_.rend(); ++phase) {
     if (phase->begin < now && shorter(phase->pause)) phase->pause = pause;
-    if (phase->begin <= last_ack_) break;
+    if (phase->begin <= from) break;
   }
   if (longest_.size() == kKept && !shorter(longest_.back())) return;
   longest_.insert(std::find_if(longest_.begin(), longest_.end(), shorter), pause);

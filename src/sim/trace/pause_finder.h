@@ -1,6 +1,7 @@
 // The write-stall meter of benchmarks and simulations. A pause is the time between two consecutive
-// acknowledgements, of all writers together. It keeps the longest of the run, of each phase and of
-// each event, so its memory does not grow with the number of records. Pure.
+// acknowledgements, of all writers together, from when somebody waited. It keeps the longest of the
+// run, of each phase and of each event, so its memory does not grow with the number of records.
+// Pure.
 //
 //   acknowledgements  | | | |                     | | | |
 //   event                     [ swap ]                        from its begin to its end,
@@ -18,8 +19,8 @@
 namespace vlog::trace {
 
 struct Pause {
-  Instant from;        // the acknowledgement before it, or the start of the run
-  Duration length{0};  // until the next one
+  Instant from;        // the previous acknowledgement or the start of the run, unless nobody waited
+  Duration length{0};  // until the next acknowledgement
 };
 
 // Events may overlap; one acknowledgement that is late counts for all of them.
@@ -42,11 +43,11 @@ class PauseFinder {
   void End(size_t event, Instant now);
   // A phase lasts until the next one begins.
   void BeginPhase(std::string name, Instant now) { phases_.push_back({std::move(name), now, {}}); }
-  // `sent`: when the record was handed over.
-  void NoteAck(Instant sent, Instant now);
+  // `sent`: when the record was handed over. `since`: nobody has waited before then.
+  void NoteAck(Instant sent, Instant now, Instant since = Instant());
   // Counts the time from the last acknowledgement until `now` as a pause. Call it at the end of a
   // run whose writers were still waiting.
-  void Finish(Instant now);
+  void Finish(Instant now, Instant since = Instant());
 
   const Pause& pause(size_t event) const { return events_[event].pause; }
   // When it was charged last; none: it still is.

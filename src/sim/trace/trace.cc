@@ -16,18 +16,15 @@ constexpr Duration kBefore = std::chrono::milliseconds(50);
 constexpr Duration kStillLeads = std::chrono::milliseconds(100);
 
 // The events that people look for first have looks of their own.
-struct MarkKind {
-  const char* operator()(const scenario::Swap&) const { return "swap"; }
-  const char* operator()(const scenario::Kill&) const { return "crash"; }
-  const char* operator()(const scenario::Pause&) const { return "pause"; }
-  const char* operator()(const scenario::Cut&) const { return "cut"; }
-  const char* operator()(const scenario::Phase&) const { return "phase"; }
-  const char* operator()(const scenario::Heal&) const { return "heal"; }
-  template <typename Other>
-  const char* operator()(const Other&) const {
-    return "fault";
-  }
-};
+std::string KindOfMark(const RunEvent& event) {
+  std::string word = event.text.substr(0, event.text.find(' '));
+  if (event.type == RunEvent::Type::kOther)
+    return word == "phase" || word == "heal" ? word : "other";
+  if (event.type != RunEvent::Type::kFault) return ToString(event.type);
+  if (word == "kill" || word == "crash") return "crash";
+  if (word == "cut" || word == "refuse") return "cut";
+  return word == "pause" ? word : "fault";
+}
 
 class Printer {
  public:
@@ -185,13 +182,12 @@ class Printer {
 
   std::string Marks() const {
     JsonArray out;
-    for (const Mark& mark : run_.marks) {
-      out.Raw(JsonObject()
-                  .Raw("t", Us(mark.at))
-                  .Raw("lane", std::to_string(LaneOf(mark.host)))
-                  .Text("kind", std::visit(MarkKind(), mark.event))
-                  .Text("text", scenario::Print(mark.event))
-                  .Finish());
+    for (const RunEvent& event : run_.events) {
+      JsonObject mark;
+      mark.Raw("t", Us(event.at)).Raw("lane", std::to_string(LaneOf(event.host)));
+      mark.Text("kind", KindOfMark(event)).Text("text", event.text);
+      AddCause(event, &mark);
+      out.Raw(mark.Finish());
     }
     return out.Finish();
   }

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "sim/scenario/event.h"
 #include "sim/trace/frames.h"
 #include "sim/trace/messages.h"
+#include "sim/trace/run_event.h"
 #include "virtuallog/reconfigure_times.h"
 
 namespace vlog::trace {
@@ -37,12 +37,6 @@ struct Segment {
   std::string kind;
   std::string why;
   Instant from;  // somebody knew of it
-};
-
-struct Mark {
-  Instant at;
-  std::string host;  // whose it is; "": everybody's
-  scenario::Event event;
 };
 
 struct Change {
@@ -74,7 +68,7 @@ struct Run {
   MoreMessages messages;  // of kinds of somebody else
   std::vector<Append> appends;
   std::map<SegmentIndex, Segment> segments;
-  std::vector<Mark> marks;
+  std::vector<RunEvent> events;
   std::vector<Change> changes;  // swaps that were done
   std::vector<Away> away;
   std::vector<Gap> gaps;  // the longest ones

@@ -12,6 +12,7 @@ const PLOTTED = [
 const TABULATED = [
   ['appends_per_s', 'appends/s'], ['p50_ms', 'p50 ms'], ['p90_ms', 'p90 ms'], ['p99_ms', 'p99 ms'],
   ['p999_ms', 'p99.9 ms'], ['max_ms', 'max ms'], ['stall_ms', 'write stall ms'], ['failed_appends', 'failed appends'],
+  ...['faults', 'swaps', 'failovers', 'elections'].map((key) => [key, key]),
 ];
 
 /**
@@ -29,6 +30,8 @@ function addOperations(section, variants) {
       if (!details.open || details.children.length > 1) return;
       drawCharts(details, timelineCharts(runs[0]));
       addOperationTable(details, runs);
+      addListing(details, (runs[0].events ?? [])
+        .map((event) => `${(event.at_ms / 1000).toFixed(3)} s  ${event.source}  ${happeningText(event)}`).join('\n'));
     };
     details.addEventListener('toggle', draw);
     draw();
@@ -49,7 +52,7 @@ function addHosts(section, variants) {
   const rates = variants.map(ratesByHost);
   const most = rates.flatMap((each) => [...each.values()]).flat(2).reduce((a, b) => Math.max(a, b), 0);
   addFigures(html('div', {class: 'plots small'}, section), variants.map(({name}) => name))
-    .forEach((node, i) => drawHosts(node, rates[i], most));
+    .forEach((node, i) => drawHosts(node, variants[i].name, rates[i], most));
 }
 
 /**
@@ -60,7 +63,8 @@ function addTable(section, variants) {
   html('h3', {}, section, 'Medians of the writes');
   const table = html('table', {}, html('div', {class: 'scroll'}, section));
   const head = html('tr', {}, html('thead', {}, table));
-  for (const title of ['variant', 'runs', 'failed runs', ...TABULATED.map((each) => each[1])]) html('th', {}, head, title);
+  const columns = TABULATED.filter(([key]) => variants.every(({runs}) => runs.every((run) => key in run)));
+  for (const title of ['variant', 'runs', 'failed runs', ...columns.map((each) => each[1])]) html('th', {}, head, title);
   const body = html('tbody', {}, table);
   for (const {name, runs} of variants) {
     const row = html('tr', {}, body);
@@ -68,7 +72,7 @@ function addTable(section, variants) {
     html('th', {}, row, printable(name));
     html('td', {}, row, count(runs.length));
     html('td', failed > 0 ? {class: 'bad'} : {}, row, count(failed));
-    for (const [key] of TABULATED) html('td', {}, row, figure(medianOfRuns(runs.map((run) => run[key]))));
+    for (const [key] of columns) html('td', {}, row, figure(medianOfRuns(runs.map((run) => run[key]))));
   }
 }
 
@@ -114,6 +118,7 @@ function drawComparison() {
     }
     if (variants.length === 0) continue;
     addCurves(section, variants);
+    addTails(section, variants);
     addOperations(section, variants);
     html('h3', {}, section, 'The writes of each run');
     html('p', {class: 'soft'}, section, 'Each dot is one run, and the bar marks the median. A red dot is a run that failed.');

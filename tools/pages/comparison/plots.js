@@ -4,7 +4,7 @@
 /** @typedef {Record<string, number> & {seed: number, ok: number} & {hosts: HostBytes[]} & Measured} SimRun */
 /**
  * @typedef {{name: string, kind: string, seconds: number, runs: SimRun[], choices?: Record<string, string>, left_out?: string[], mode?: string,
- *   scenario?: string}} Variant
+ *   scenario?: string, histograms?: Record<string, Histogram>, buckets_per_octave?: number}} Variant
  */
 
 const ROW = 24;
@@ -56,6 +56,8 @@ function drawSeeds(parent, variants, key) {
     el('line', {x1: x(middle), x2: x(middle), y1: y - 9, y2: y + 9, stroke: 'var(--ink)', 'stroke-width': 1.5}, svg);
     el('text', {x: width, y: y + 4, 'text-anchor': 'end', class: 'strong'}, svg, figure(middle));
   });
+  offerSaving(parent, svg, key, () => [['variant', 'seed', 'ok', key],
+    ...variants.flatMap(({name, runs}) => runs.map((run) => [name, run.seed, run.ok, run[key]]))]);
 }
 
 /**
@@ -76,10 +78,11 @@ function ratesByHost(variant) {
 /**
  * Bars for the medians of each host, with a line from the lowest to the highest run.
  * @param {HTMLElement} parent
+ * @param {string} name of the variant
  * @param {Map<string, number[][]>} rates
  * @param {number} most of all variants, so that they share a scale
  */
-function drawHosts(parent, rates, most) {
+function drawHosts(parent, name, rates, most) {
   const width = parent.clientWidth;
   const frame = {left: 64, right: width - 24, bottom: rates.size * ROW + 4, log: false};
   const svg = el('svg', {width, height: frame.bottom + 20, role: 'img', 'aria-label': 'bytes by host'}, parent);
@@ -95,4 +98,7 @@ function drawHosts(parent, rates, most) {
       el('line', {...ends, y1: y + 2.5, y2: y + 2.5, stroke: fill}, svg);
     });
   });
+  offerSaving(parent, svg, `Bytes by host of ${name}`, () => [['host', ...BYTE_KINDS.map(([kind]) => `${kind}_kb_per_s`)],
+    ...[...rates].flatMap(([host, kinds]) => kinds[0].map((_, run) => [host, ...kinds.map((values) => values[run])]))],
+  {legend: BYTE_KINDS.map(([kind, stroke]) => ({name: `${kind}, kB/s`, stroke}))});
 }

@@ -8,7 +8,8 @@
 /** @typedef {[ms: number, tail: number, segment: number]} Sample */
 /** @typedef {{ log: string, now: number, tail: number, problem: string, next: number,
  *   version: number, sentence: { bad: string, rest: string }, nodes: NodeState[], kinds: string[],
- *   allow: string[], orders: OrderState[], samples: Sample[], chain?: Segment[] }} Feed */
+ *   allow: string[], fresh: boolean, processes: Record<number, string>,
+ *   orders: OrderState[], samples: Sample[], chain?: Segment[] }} Feed */
 
 const keptMs = 10 * 60 * 1000;
 

@@ -16,6 +16,9 @@ function sayAll(bad, rest) {
 
 /** @param {Feed} feed */
 function show(feed) {
+  byId('live').hidden = !feed.fresh;
+  showOrders(feed);
+  if (!feed.fresh) return sayAll('', 'Asking the nodes…');
   sayAll(feed.sentence.bad, feed.sentence.rest);
   const rate = samples.length > 1 ? rateBetween(samples[samples.length - 1][0] - 1000, samples[samples.length - 1][0]) : NaN;
   const parts = [`log ${printable(feed.log, 60)}`, counted(feed.tail, 'record')];
@@ -25,8 +28,7 @@ function show(feed) {
   drawChain(feed.tail);
   drawFlow(feed.now);
   showNodes(feed);
-  showSwap(feed);
-  showOrders(feed);
+  return showSwap(feed);
 }
 
 async function turn() {
@@ -35,14 +37,20 @@ async function turn() {
     if (!document.hidden) show(await askFeed());
   } catch (error) {
     sayAll('The console server is not responding. ', 'It may have stopped. The log does not depend on it.');
+    byId('live').hidden = true;
     wait = retryMs;
   }
   setTimeout(turn, wait);
 }
 
-byId('go').onclick = () => {
-  carryOut({ do: 'swap', ...wish });
-  judgeWish();
+byId('go').onclick = (event) => {
+  carryOut(event, 'swap', { do: 'swap', ...wish }, byId('refusal'));
+  forgetVerdict();
 };
+// Another key makes the refusals of the old one void.
+addEventListener('hashchange', () => {
+  for (const refusal of document.querySelectorAll('[role=alert]')) refusal.textContent = '';
+  forgetVerdict();
+});
 offerSpans();
 turn();

@@ -1,7 +1,7 @@
 // A row for each node.
 
 /** @typedef {{ row: HTMLElement, role: HTMLElement, bar: HTMLElement, fill: HTMLElement,
- *   figures: HTMLElement, buttons: HTMLElement }} Row */
+ *   figures: HTMLElement, buttons: HTMLElement, refusal: HTMLElement }} Row */
 
 /** @type {Map<number, Row>} */
 const rows = new Map();
@@ -20,7 +20,7 @@ function rowOf(node) {
   const figures = html('span', {}, row);
   const bar = html('span', { class: 'behind' }, figures);
   const made = { row, role, bar, fill: html('i', {}, bar), figures: html('small', { class: 'soft' }, figures),
-    buttons: html('span', { class: 'choice' }, row) };
+    buttons: html('span', { class: 'choice' }, row), refusal: html('span', { class: 'refusal bad', role: 'alert' }, row) };
   rows.set(node, made);
   return made;
 }
@@ -46,30 +46,31 @@ function figuresOf(node) {
   return parts.join(', ');
 }
 
+/** @type {Record<string, string[]>} what can be done to a process in each state */
+const strikes = { running: ['Kill', 'Pause'], paused: ['Kill', 'Resume'], down: ['Start'] };
+
 /**
  * The buttons of a node, which stay as they are while they mean the same.
  * @param {Feed} feed
  * @param {NodeState} node
- * @param {HTMLElement} place
+ * @param {Row} row
  */
-function offerOrders(feed, node, place) {
-  /** @type {[name: string, order: string][]} */
+function offerOrders(feed, node, { buttons, refusal }) {
   const wanted = [];
-  if (allowed(feed, 'drain')) wanted.push(node.drained ? ['Undrain', 'undrain'] : ['Drain', 'drain']);
-  if (allowed(feed, 'strike')) {
-    if (node.serves) wanted.push(['Kill', 'kill'], ['Pause', 'pause']);
-    else wanted.push(['Start', 'start'], ['Resume', 'resume']);
+  if (allowed(feed, 'drain')) wanted.push(node.drained ? 'Undrain' : 'Drain');
+  if (allowed(feed, 'strike')) wanted.push(...strikes[feed.processes[node.node]] ?? []);
+  if (buttons.dataset.names !== wanted.join()) {
+    buttons.dataset.names = wanted.join();
+    buttons.replaceChildren();
+    for (const name of wanted) {
+      const drains = name.endsWith('rain');
+      const subject = `${drains ? 'drain' : 'strike'} ${node.node}`;
+      const button = html('button', { class: drains ? '' : 'danger', 'aria-label': `${name} node ${node.node}`,
+        'data-subject': subject }, buttons, name);
+      button.onclick = (event) => carryOut(event, subject, { do: name.toLowerCase(), node: node.node }, refusal);
+    }
   }
-  const names = wanted.map(([name]) => name).join();
-  if (place.dataset.names === names) return;
-  place.dataset.names = names;
-  place.replaceChildren();
-  for (const [name, what] of wanted) {
-    /** @type {Attributes} */
-    const look = what.endsWith('drain') ? {} : { class: 'danger' };
-    const button = html('button', { ...look, 'aria-label': `${name} node ${node.node}` }, place, name);
-    button.onclick = () => carryOut({ do: what, node: node.node });
-  }
+  for (const button of buttons.querySelectorAll('button')) button.disabled = underWay.has(button.dataset.subject ?? '');
 }
 
 /** @param {Feed} feed */
@@ -77,7 +78,7 @@ function showNodes(feed) {
   const kind = chain.length > 0 ? chain[chain.length - 1][2] : '';
   const most = Math.max(50, ...feed.nodes.map(({ behind }) => behind ?? 0));
   for (const node of feed.nodes) {
-    const { row, role, bar, fill, figures, buttons } = rowOf(node.node);
+    const { row, role, bar, fill, figures } = rowOf(node.node);
     row.className = node.serves ? 'node' : 'node away';
     row.title = node.address;
     role.className = node.leads ? 'role badge' : 'role';
@@ -86,6 +87,6 @@ function showNodes(feed) {
     bar.hidden = node.behind === undefined;
     fill.style.width = `${Math.min(100, (node.behind ?? 0) / most * 100)}%`;
     figures.textContent = figuresOf(node);
-    offerOrders(feed, node, buttons);
+    offerOrders(feed, node, rowOf(node.node));
   }
 }

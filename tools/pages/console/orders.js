@@ -1,14 +1,12 @@
 // What the page may do to the cluster: nothing, unless the address that was opened holds a key.
 
-const key = location.hash.slice(1);
-
 /**
  * @param {Feed} feed
  * @param {string} group of orders
  * @returns {boolean}
  */
 function allowed(feed, group) {
-  return key !== '' && feed.allow.includes(group);
+  return location.hash.length > 1 && feed.allow.includes(group);
 }
 
 /**
@@ -17,33 +15,47 @@ function allowed(feed, group) {
  */
 async function order(wish) {
   const answer = await fetch('/order', { method: 'POST', headers: { 'Content-Type': 'application/json' },
-    body: JSON.stringify({ key, ...wish }) });
+    body: JSON.stringify({ key: location.hash.slice(1), ...wish }) });
   if (!answer.ok) throw new Error((await answer.text()).trim());
   return (await answer.json()).number;
 }
 
 /** @type {{ kind: string, node: number }} */
 const wish = { kind: '', node: 0 };
-let plan = 0;  // the number of the order that judges the wish; 0: none yet
+const judgeEveryMs = 2000;
+/**
+ * The newest dry run. `about`: the wish and the state of the cluster. `number`: 0 while it is sent.
+ * @type {{ about: string, number: number, at: number } | null}
+ */
+let dryRun = null;
+/** @type {{ about: string, text: string, good: boolean } | null} of the last one that has ended */
+let verdict = null;
+const go = /** @type {HTMLButtonElement} */ (byId('go'));
 
-/** @param {string} text */
-function sayPlan(text) {
-  const place = byId('plan');
-  if (place.textContent !== text) place.textContent = text;
+function forgetVerdict() {
+  dryRun = verdict = null;
+  go.disabled = true;
 }
 
-async function judgeWish() {
-  plan = 0;
-  if (wish.kind === '') return sayPlan('Choose a protocol.');
-  sayPlan('Checking the nodes…');
-  const asked = { ...wish };
-  try {
-    const number = await order({ do: 'plan', ...wish });
-    if (asked.kind === wish.kind && asked.node === wish.node) plan = number;
-  } catch (error) {
-    sayPlan(String(error));
+/**
+ * Repeats the dry run when the wish or the cluster has changed, and every few seconds.
+ * @param {Feed} feed
+ * @returns {typeof verdict} null: there is none for this state yet
+ */
+function judgeWish(feed) {
+  const about = JSON.stringify([wish, version, feed.nodes.map(({ serves, drained }) => [serves, drained])]);
+  const judged = feed.orders.find(({ number }) => number === dryRun?.number);
+  if (dryRun && judged?.over) {
+    verdict = { about: dryRun.about, good: judged.error === '', text: `${judged.command.replace(' --dry-run', '')}: ${
+      judged.error || 'the dry run found no problems. Writes will stall for a few milliseconds.'}` };
   }
-  return undefined;
+  if (dryRun?.about !== about || (judged?.over !== false && performance.now() > dryRun.at + judgeEveryMs)) {
+    const begun = dryRun = { about, number: 0, at: performance.now() };
+    order({ do: 'plan', ...wish }).then((number) => { begun.number = number; }, (error) => {
+      if (dryRun === begun) verdict = { about, good: false, text: error.message };
+    });
+  }
+  return verdict?.about === about ? verdict : null;
 }
 
 /**
@@ -71,27 +83,40 @@ function showSwap(feed) {
   if (byId('swap').hidden) return;
   offerChoice('kinds', feed.kinds, (kind) => printable(kind, 20), (kind) => kind === wish.kind, (kind) => {
     wish.kind = kind;
-    judgeWish();
+    forgetVerdict();
   });
   offerChoice('leaders', feed.nodes.map(({ node }) => node), (node) => `led by node ${node}`,
     (node) => node === wish.node, (node) => {
       wish.node = node === wish.node ? 0 : node;
-      judgeWish();
+      forgetVerdict();
     });
-  const judged = feed.orders.find(({ number }) => number === plan);
-  const go = /** @type {HTMLButtonElement} */ (byId('go'));
-  go.disabled = !judged || !judged.over || judged.error !== '';
-  if (!judged || !judged.over) return;
-  const command = judged.command.replace(' --dry-run', '');
-  sayPlan(`${command}: ${judged.error || 'the dry run found no problems. Writes will stall for a few milliseconds.'}`);
+  const found = wish.kind === '' ? null : judgeWish(feed);
+  go.disabled = !found?.good || underWay.has('swap');
+  const text = printable(wish.kind === '' ? 'Choose a protocol.' : found?.text ?? 'Checking the nodes…');
+  byId('plan').className = found?.good === false ? 'bad' : 'soft';
+  if (byId('plan').textContent !== text) byId('plan').textContent = text;
 }
 
-/** @param {{ do: string, kind?: string, node?: number }} wanted */
-async function carryOut(wanted) {
+/** @type {Map<string, number>} by subject, the order that has not ended; 0 while it is sent */
+const underWay = new Map();
+
+/**
+ * One click is one order, and a subject has one order at a time.
+ * @param {MouseEvent} click
+ * @param {string} subject
+ * @param {{ do: string, kind?: string, node?: number }} wanted
+ * @param {HTMLElement} refusal beside the button
+ */
+async function carryOut(click, subject, wanted, refusal) {
+  // The second click of a double click may land on the button that has replaced the first one.
+  if (click.detail > 1 || underWay.has(subject)) return;
+  underWay.set(subject, 0);
+  refusal.textContent = '';
   try {
-    await order(wanted);
+    underWay.set(subject, await order(wanted));
   } catch (error) {
-    html('li', { class: 'bad' }, byId('orders'), String(error));
+    underWay.delete(subject);
+    refusal.textContent = printable(/** @type {Error} */ (error).message);
   }
 }
 
@@ -99,6 +124,11 @@ let shownOrders = '';
 
 /** @param {Feed} feed */
 function showOrders(feed) {
+  const newest = Math.max(0, ...feed.orders.map(({ number }) => number));
+  for (const [subject, number] of underWay) {
+    const open = feed.orders.some((each) => each.number === number && !each.over);
+    if (number > 0 && number <= newest && !open) underWay.delete(subject);
+  }
   const orders = feed.orders.filter(({ command }) => !command.endsWith('--dry-run')).reverse();
   const now = JSON.stringify(orders);
   if (now === shownOrders) return;

@@ -15,6 +15,7 @@
  * @property {ChartLine[]} lines
  * @property {boolean} [log] the vertical axis is logarithmic if the values are far apart
  * @property {[x: number, text: string][]} [marks] vertical lines
+ * @property {(x: number) => number} [stands] what a place on the horizontal axis stands for; its labels are then at 0, 1, 2...
  * @property {string[]} [categories] stand at 0, 1, 2... in place of numbers
  */
 
@@ -71,8 +72,8 @@ function drawChartAxes(svg, chart, width) {
     el('text', {x: left - 6, y: y(value) + 4, 'text-anchor': 'end'}, svg, figure(value));
   }
   el('line', {x1: left, x2: right, y1: bottom, y2: bottom, stroke: 'var(--line)'}, svg);
-  for (const value of steps(0, last * 1.03, (right - left) / 60)) {
-    const text = chart.categories ? printable(chart.categories[value] ?? '', 10) : figure(value);
+  for (const value of steps(0, last * 1.03, Math.min((right - left) / 60, chart.stands ? last : Infinity))) {
+    const text = chart.categories ? printable(chart.categories[value] ?? '', 10) : String(chart.stands?.(value) ?? figure(value));
     el('text', {x: x(value), y: bottom + 16, 'text-anchor': 'middle'}, svg, text);
   }
   el('text', {x: (left + right) / 2, y: bottom + 34, 'text-anchor': 'middle'}, svg, printable(chart.across, 60));
@@ -112,6 +113,11 @@ function drawChart(parent, chart) {
     el('path', {d: 'M0 4H18', ...style}, el('svg', {width: 22, height: 8, 'aria-hidden': 'true'}, entry));
     entry.append(printable(name, 60));
   }
+  /** @type {(at: number) => string | number} */
+  const across = (at) => chart.categories?.[at] ?? chart.stands?.(at) ?? at;
+  offerSaving(parent, svg, chart.caption, () => [['line', chart.across, chart.caption],
+    ...chart.lines.flatMap(({name, points}) => points.flatMap(({xs, ys}) => xs.map((at, i) => [name, across(at), ys[i]])))],
+  {legend: chart.lines});
 }
 
 /**

@@ -3,7 +3,8 @@
 /** @typedef {Record<string, number> & {name: string}} Slice */
 /** @typedef {[at_ms: number, offered: number, answered: number, p50_ms: number, p99_ms: number]} Tick */
 /** @typedef {Slice & {phases: Slice[], kinds: Slice[], timeline: Tick[], rate_reached: unknown}} Operation */
-/** @typedef {{operations?: Operation[], marks?: {at_ms: number, text: string}[]}} Measured */
+/** @typedef {{at_ms: number, what?: string, type?: string, source?: string, new_leader?: string}} Happening */
+/** @typedef {{operations?: Operation[], marks?: {at_ms: number, text: string}[], events?: Happening[]}} Measured */
 
 const SLICE_COLUMNS = [
   ['due', 'due'], ['unanswered', 'unanswered'], ['per_s', 'answers/s'], ['p50_ms', 'p50 ms'], ['p90_ms', 'p90 ms'],
@@ -19,6 +20,14 @@ function clientOperations(measured) {
 }
 
 /**
+ * @param {Happening} event
+ * @returns {string}
+ */
+function happeningText({what, new_leader}) {
+  return printable(`${what ?? ''}${new_leader ? `; ${new_leader} leads` : ''}`, 500);
+}
+
+/**
  * @param {Measured} measured
  * @returns {Chart[]} latency and throughput over time
  */
@@ -30,8 +39,14 @@ function timelineCharts(measured) {
     dashed: dashed > 0,
     points: timeline.filter((tick) => idle || tick[1] > 0).map((tick) => ({xs: [tick[0] / 1000], ys: [tick[column[0]]]})),
   })));
+  // The swaps and failovers stand for the marks of their segments.
+  const events = (measured.events ?? []).filter(({type}) => type !== undefined && type !== 'other');
+  const phases = (measured.operations?.[0]?.phases ?? []).map(({name}) => name);
   /** @type {[number, string][]} */
-  const marks = (measured.marks ?? []).map((mark) => [mark.at_ms / 1000, mark.text]);
+  const marks = [
+    ...(measured.marks ?? []).filter(({at_ms, text}) => events.length === 0 || at_ms === 0 || phases.includes(text)),
+    ...events.map((event) => ({at_ms: event.at_ms, text: happeningText(event)})),
+  ].sort((a, b) => a.at_ms - b.at_ms).map((mark) => [mark.at_ms / 1000, mark.text]);
   return [
     {caption: 'Latency, ms', across: 'second in which it was due', marks, log: true, lines: lines([[4, 'p99'], [3, 'p50']], false)},
     {caption: 'Operations per second', across: 'second', marks, lines: lines([[2, 'answered'], [1, 'due']], true)},

@@ -19,6 +19,8 @@ function writeEvents() {
   /** @type {[string, string][]} */
   const columns = [['time', ''], ['event', 'text'], ['write stall', ''], ['call duration', '']];
   if (timed) for (const [, name] of partNames) columns.push([name, '']);
+  const caused = listed.some((event) => event.source !== undefined);
+  if (caused) columns.push(['source', 'text'], ['new leader', 'text']);
   const failed = listed.some((event) => event.error !== undefined);
   if (failed) columns.push(['error', 'text']);
   const body = addHead(byId('events-table'), columns);
@@ -34,6 +36,7 @@ function writeEvents() {
     html('td', {}, row, event.error === undefined ? ms(event.gap_ms) : 'failed');
     html('td', {}, row, ms(event.call_ms));
     if (timed) for (const [key] of partNames) html('td', {}, row, ms(event.parts_ms?.[key]));
+    for (const text of caused ? [event.source, event.new_leader] : []) html('td', { class: 'text' }, row, printable(text ?? '', 40));
     if (failed) html('td', { class: 'text' }, row, errorText(event));
   }
 }

@@ -69,6 +69,8 @@ function drawKinds() {
     if (path) ends.push([kind, endX, endY]);
   }
   nameLines(svg, ends);
+  offerSaving(box, svg, 'Latency by protocol', () => [['protocol', 'latency_ms', 'appends'],
+    ...kinds.flatMap(([kind, histogram]) => histogram.map(([bucket, times]) => [kind, bucketMs(bucket, octave), times]))]);
 }
 
 function writeKinds() {

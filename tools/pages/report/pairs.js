@@ -138,10 +138,12 @@ function drawPairs() {
     writePair(svg, pair, 0, narrow ? y - 16 : y + 4);
     writeCost(svg, pair, narrow ? { x: width, y: y - 16, 'text-anchor': 'end' } : { x: right + 12, y: y + 4 });
   });
+  offerSaving(box, svg, 'Write stall by protocol pair', () => [['run', 'swap', 'from', 'to', 'stall_ms'],
+    ...[worstSwaps, before].flatMap((list, i) => list.map((swap) => [i > 0 ? 'older' : 'this', swap.number, swap.from, swap.to, swap.gap_ms]))]);
 }
 
 function notePairs() {
-  const words = ['The write stall is the longest time without an acknowledgement during a swap. '
+  const words = ['The write stall is the longest time without an acknowledgement during a swap, while an append was due. '
     + 'Each dot is one swap, and the line marks the median.'];
   if (older) {
     words.push(`Filled: this run${run.title ? `, ${printable(run.title, 60)}` : ''}. Hollow: ${

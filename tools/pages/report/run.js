@@ -12,10 +12,13 @@
  * @property {string} [what] the event in the scenario language; of a heal, the fault that ended
  * @property {unknown} [observed] it happened beside the plan, and `what` describes it
  * @property {unknown} [failover] of an observed segment: a failure caused it
+ * @property {string} [type] 'fault', 'swap', 'failover', 'election' or 'other'
+ * @property {string} [source] 'plan', 'console', 'cluster' or 'client'
+ * @property {string} [new_leader]
  * @property {number} [call_ms] until it was done
  * @property {string} [from] of a swap: the kind of loglet before
  * @property {string} [to] of a swap: the kind after
- * @property {number} [node] that a fault befell
+ * @property {number} [node] that a fault befell, or that was elected
  * @property {number | null} [gap_ms] the pause; without one the writers had nothing to write
  * @property {number} [gap_at_ms] when the pause began
  * @property {number} [seal_at_ms]
@@ -147,6 +150,8 @@ const endings = ['return', 'resume', 'heal', 'undrain'];
 /** Those that failed never happened; the table has them. */
 const faults = run.events.filter((event) => event.kind !== 'swap' && !endings.includes(event.kind)
   && event.error === undefined && !event.observed);
+/** What the cluster did by itself, except swaps. */
+const incidents = run.events.filter((event) => event.observed && (event.failover === true || ['election', 'exit'].includes(event.kind)));
 const octave = run.buckets_per_octave ?? 8;
 
 /** Something is known of them beside their pause. */
@@ -189,6 +194,31 @@ function faultEnd(fault) {
   const instant = fault.what && !fault.node && fault.kind.startsWith('kill');
   return over?.at_ms ?? (instant ? fault.at_ms : run.duration_ms);
 }
+
+/** @typedef {{ segment: Segment, from_ms: number, to_ms: number, leader?: number }} Tenure */
+
+/**
+ * The segments, cut where their leaders change. A node that is down or frozen leads nothing.
+ * @returns {Tenure[]}
+ */
+function findTenures() {
+  const changes = run.events.filter((event) => event.node !== undefined && (event.error === undefined || event.kind === 'exit'));
+  let next = 0;
+  return (run.segments ?? []).flatMap((segment) => {
+    /** @type {Tenure[]} */
+    const parts = [{ segment, from_ms: segment.from_ms, to_ms: segment.to_ms, leader: segment.leader }];
+    for (; next < changes.length && changes[next].at_ms < segment.to_ms; ++next) {
+      const { kind, node, at_ms } = changes[next];
+      const last = parts[parts.length - 1];
+      const ends = node === last.leader && ['kill', 'pause', 'restart', 'wipe', 'exit'].includes(kind);
+      if (at_ms < segment.from_ms || !(ends || kind === 'election')) continue;
+      last.to_ms = at_ms;
+      parts.push({ segment, from_ms: at_ms, to_ms: segment.to_ms, leader: ends ? undefined : node });
+    }
+    return parts;
+  });
+}
+const tenures = findTenures();
 
 /** Latencies of a run that did not get its rate grow with its length and say nothing. */
 const missedRate = run.rate_reached === false;

@@ -37,8 +37,10 @@ function eventSentence() {
   const worst = worstSwaps[0];
   if (worst) {
     const pair = `${printable(worst.from, 30)}\u00a0→\u00a0${printable(worst.to, 30)}`;
-    const live = `${count(swaps.length - failedSwaps.length)} live swaps`;
-    if (worstSwaps.length === 1) return `1 live swap (${pair}): write stall ${ms(worst.gap_ms)}.`;
+    const done = swaps.length - failedSwaps.length;
+    const live = done === worstSwaps.length ? counted(done, 'live swap')
+      : `${counted(done, 'swap')}, ${count(worstSwaps.length)} of them under load`;
+    if (worstSwaps.length === 1) return `${live} (${pair}): write stall ${ms(worst.gap_ms)}.`;
     const middle = median(worstSwaps.map((swap) => swap.gap_ms));
     return `${live}: median write stall ${ms(middle)}, maximum ${ms(worst.gap_ms)} (${pair}).`;
   }
@@ -127,6 +129,8 @@ function writeVerdict() {
   place.append(`${counted(verdict.acked, 'record')} acknowledged${read}. `);
   if (verdict.failed) html('strong', { class: 'bad' }, place, `${counted(verdict.failed, 'append')} failed. `);
   if (verdict.unknown) place.append(`The outcome of ${counted(verdict.unknown, 'append')} is unknown. `);
+  const elections = incidents.filter(({ kind }) => kind === 'election');
+  if (elections.length > 0) place.append(`${counted(elections.length, 'election')} changed the leader. `);
   const worst = faults.filter((fault) => typeof fault.gap_ms === 'number')
     .sort((a, b) => (b.gap_ms ?? 0) - (a.gap_ms ?? 0))[0];
   if (worst) place.append(`${capital(faultText(worst))} stalled writes for ${ms(worst.gap_ms)}.`);

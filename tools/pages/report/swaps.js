@@ -97,6 +97,7 @@ function addCard(event, name, id, span, latencies) {
     const text = time > 0 ? `+${roundMs(time)}` : event.kind === 'swap' ? 'seal' : 'fault';
     if (x(time) < 262) el('text', { x: x(time), y: 117, 'text-anchor': time > 0 ? 'middle' : 'start' }, svg, text);
   }
+  offerSaving(card, svg, name, () => [['acknowledged_at_ms', 'latency_ms'], ...event.acks ?? []]);
 }
 
 function drawCards() {

@@ -25,7 +25,7 @@ const stripHeight = 26;
 function frameOf(width) {
   const left = 62;
   const right = width - 10;
-  const chain = faults.length > 0 ? 46 : 22;
+  const chain = faults.length + swaps.length + incidents.length > 0 ? 46 : 22;
   const top = chain + stripHeight + 24;
   const bottom = top + (hasLatency ? 200 : 120);
   const flow = bottom + 26;
@@ -36,12 +36,11 @@ function frameOf(width) {
 
 /**
  * @param {number} time in milliseconds since the start
- * @returns {Segment | undefined} that was open then
+ * @returns {Tenure | undefined} at that time
  */
-function segmentAt(time) {
-  const segments = run.segments ?? [];
-  for (let i = segments.length - 1; i >= 0; --i) if (segments[i].from_ms <= time) return segments[i];
-  return segments[0];
+function tenureAt(time) {
+  for (let i = tenures.length - 1; i >= 0; --i) if (tenures[i].from_ms <= time) return tenures[i];
+  return tenures[0];
 }
 
 /**
@@ -53,26 +52,29 @@ function segmentAt(time) {
 function drawChain(svg, frame) {
   /** @type {Set<string>} */
   const nameless = new Set();
-  /** @type {{ segment: Segment, begin: number, room: number }[]} */
+  /** @type {{ tenure: Tenure, begin: number, room: number }[]} */
   const labels = [];
   const labelWidth = (/** @type {string} */ words) => words.length * 7.4 + 10;
-  for (const segment of run.segments ?? []) {
-    const begin = frame.x(Math.max(0, segment.from_ms));
-    const room = frame.x(Math.min(segment.to_ms, run.duration_ms)) - begin;
+  for (const tenure of tenures) {
+    const { segment } = tenure;
+    const begin = frame.x(Math.max(0, tenure.from_ms));
+    const room = frame.x(Math.min(tenure.to_ms, run.duration_ms)) - begin;
     if (!(room > 0)) continue;
     const group = el('g', {}, svg);
     // Between many short segments there is no room for gaps.
     el('rect', { x: begin, y: frame.chain, width: room > 4 ? room - 1 : room, height: stripHeight,
       fill: colour(segment.kind), rx: room > 8 ? 2 : 0 }, group);
-    el('title', {}, group, segmentText(segment));
+    el('title', {}, group, segmentText(tenure));
     // Segments of one type share a label if the first is too narrow for it.
     const last = labels.at(-1);
-    if (last?.segment.kind === segment.kind && last.room < labelWidth(segment.kind)) last.room += room;
-    else labels.push({ segment, begin, room });
+    const joins = last?.tenure.segment.kind === segment.kind && last.room < labelWidth(segment.kind);
+    if (joins && room <= labelWidth(segment.kind)) last.room += room;
+    else labels.push({ tenure, begin, room });
   }
-  for (const { segment, begin, room } of labels) {
+  for (const { tenure, begin, room } of labels) {
+    const { segment } = tenure;
     const kind = printable(segment.kind, 40);
-    const led = segment.leader === undefined || frame.x(segment.to_ms) < begin + room - 1 ? kind : `${kind} · n${segment.leader}`;
+    const led = tenure.leader === undefined || frame.x(tenure.to_ms) < begin + room - 1 ? kind : `${kind} · n${tenure.leader}`;
     const text = [led, kind].find((words) => room > labelWidth(words));
     const look = { y: frame.chain + 17, style: 'fill:var(--page);font-weight:600;pointer-events:none' };
     if (text) {
@@ -100,15 +102,23 @@ function nameKinds(box, kinds) {
 }
 
 /**
- * @param {Segment} segment
+ * @param {Tenure} tenure
+ * @returns {string} "raft led by node 2"
+ */
+function tenureText({ segment, leader }) {
+  return printable(segment.kind, 40) + (leader === undefined ? '' : ` led by node ${leader}`);
+}
+
+/**
+ * @param {Tenure} tenure
  * @returns {string}
  */
-function segmentText(segment) {
-  const leader = segment.leader === undefined ? '' : ` led by node ${segment.leader}`;
+function segmentText(tenure) {
+  const { segment } = tenure;
   const range = segment.base === undefined ? ''
     : `, LSN ${count(segment.base)} to ${typeof segment.end === 'number' ? count(segment.end) : 'the tail'}`;
   const why = segment.why ? `: ${printable(segment.why, 200)}` : '';
-  return `${printable(segment.kind, 40)}${leader}${range}${why}`;
+  return tenureText(tenure) + range + why;
 }
 
 /**
@@ -127,7 +137,7 @@ function drawHeat(canvas, frame, y) {
   columns.forEach((rows, i) => {
     const begin = frame.x(i * tick);
     const width = frame.x(Math.min((i + 1) * tick, run.duration_ms)) - begin;
-    const kind = segmentAt((i + 0.5) * tick)?.kind;
+    const kind = tenureAt((i + 0.5) * tick)?.segment.kind;
     context.fillStyle = computedColour(kind === undefined ? '--faint' : colourName(kind));
     for (const [bucket, records] of rows) {
       context.globalAlpha = 0.12 + 0.88 * Math.log(1 + records) / most;
@@ -350,17 +360,43 @@ function drawFaults(svg, frame) {
 }
 
 /**
+ * Failovers, elections and crashes as dashed lines.
+ * @param {Element} svg
+ * @param {Frame} frame
+ */
+function drawIncidents(svg, frame) {
+  for (const event of incidents) {
+    const at = frame.x(Math.min(event.at_ms, run.duration_ms));
+    const group = el('g', { class: 'incident' }, svg);
+    el('line', { x1: at, x2: at, y1: frame.chain, y2: frame.base, stroke: 'var(--bad)', 'stroke-dasharray': '3 3' }, group);
+    el('path', { d: `M${at} ${frame.chain + stripHeight}l5 8h-10z`, fill: 'var(--bad)' }, group);
+    el('title', {}, group, happeningText(event));
+  }
+}
+
+/** @returns {Rows} a row for each tick of the latencies, or else of the acknowledgements */
+function timelineRows() {
+  const tick = (hasLatency && run.latency_tick_ms) || run.tick_ms;
+  const { rates, piece } = flowOf(Math.ceil(run.duration_ms / tick));
+  const events = run.events.map((event) => ({ at: Math.floor(event.at_ms / piece), text: happeningText({ what: event.kind, ...event }) }));
+  return [['ms', 'acks_per_s', 'p50_ms', 'p99_ms', 'protocol', 'leader', 'events'], ...rates.map((acks, i) => {
+    const rows = (hasLatency && run.latency?.[Math.floor((i + 0.5) * piece / tick)]) || [];
+    const tenure = tenureAt(i * piece);
+    return [i * piece, acks, ...[0.5, 0.99].map((share) => bucketMs(bucketAt(rows, share) ?? NaN, octave)),
+      tenure?.segment.kind, tenure?.leader, events.filter(({ at }) => at === i).map(({ text }) => text).join(' | ')];
+  })];
+}
+
+/**
  * What the charts show at one moment, as words.
  * @param {number} time in milliseconds since the start
  * @returns {string}
  */
 function momentText(time) {
-  const segment = segmentAt(time);
+  const tenure = tenureAt(time);
   const { rates, piece } = flowOf(300);
   const words = [`${(time / 1000).toFixed(2)} s`];
-  if (segment) {
-    words.push(printable(segment.kind, 40) + (segment.leader === undefined ? '' : ` led by node ${segment.leader}`));
-  }
+  if (tenure) words.push(tenureText(tenure));
   words.push(`${count(rates[Math.min(Math.floor(time / piece), rates.length - 1)] ?? 0)} acks/s`);
   if (hasLatency && run.latency && run.latency_tick_ms) {
     const rows = run.latency[Math.min(Math.floor(time / run.latency_tick_ms), run.latency.length - 1)] ?? [];
@@ -421,6 +457,8 @@ function drawTimeline() {
   drawTimeAxis(svg, frame);
   drawSwaps(svg, frame);
   drawFaults(svg, frame);
+  drawIncidents(svg, frame);
   nameKinds(chart, nameless);
   addMoment(chart, svg, frame);
+  offerSaving(chart, svg, 'Timeline', timelineRows, { canvas, legend: [...nameless].map((name) => ({ name, stroke: colour(name) })) });
 }

@@ -52,6 +52,29 @@ function drawChain(c) {
   }
 }
 
+/**
+ * @param {Mark} mark
+ * @returns {string} its colour
+ */
+function toneOf({ kind }) {
+  return computedColour(['swap', 'phase', 'heal', 'other'].includes(kind) ? '--ink' : '--bad');
+}
+
+/** @param {Canvas} c */
+function drawMarks(c) {
+  setFont(c, 400, 11);
+  let free = -Infinity;
+  for (const mark of run.marks.filter(({ t }) => t >= view.from && t <= view.to)) {
+    const x = xOf(mark.t);
+    c.fillStyle = toneOf(mark);
+    c.fillRect(x, lanesTop - 18, 1, 14);
+    if (x < free) continue;
+    const text = printable(mark.text, 28);
+    c.fillText(text, x + 4, lanesTop - 8);
+    free = x + c.measureText(text).width + 10;
+  }
+}
+
 const stepLooks = new Map(Object.entries({
   plan: ['--line', '--ink', 'plan'],
   prepare: ['--faint', '--page', 'prepare'],
@@ -199,9 +222,9 @@ function drawWhole(c) {
     const high = (count / most) * (miniHigh - 8);
     c.fillRect(x((i / 300) * run.end), top + miniHigh - high, (width - left - right) / 300 + 0.3, high);
   });
-  for (const { kind, t } of run.marks) {
-    c.fillStyle = computedColour(kind === 'swap' || kind === 'phase' ? '--ink' : '--bad');
-    c.fillRect(x(t), top, 2, miniHigh);
+  for (const mark of run.marks) {
+    c.fillStyle = toneOf(mark);
+    c.fillRect(x(mark.t), top, 2, miniHigh);
   }
   c.strokeStyle = computedColour('--ink');
   c.lineWidth = 1.5;

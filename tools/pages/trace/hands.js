@@ -60,7 +60,9 @@ function pointAt(x, y) {
     `${count(bytes)} bytes${segment >= 0 ? `, segment ${segment}` : ''}`].join('\n');
 }
 
-canvas.addEventListener('keydown', (event) => {
+addEventListener('keydown', (event) => {
+  // The browser keeps its own keys.
+  if (event.ctrlKey || event.metaKey || event.altKey || (event.key === 'Home' && event.target !== canvas)) return;
   const step = (view.to - view.from) / 8;
   /** @type {Record<string, () => void>} */
   const keys = {

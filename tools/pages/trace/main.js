@@ -7,7 +7,7 @@
 function happenings() {
   const number = (/** @type {string[]} */ ...kinds) => run.marks.filter((mark) => kinds.includes(mark.kind)).length;
   const parts = [[number('swap'), 'swap'], [number('cut'), 'partition'], [number('crash'), 'kill'],
-    [number('pause', 'fault'), 'other fault']].filter(([times]) => Number(times) > 0)
+    [number('pause', 'fault'), 'other fault'], [number('failover'), 'failover'], [number('election'), 'election']].filter(([times]) => Number(times) > 0)
     .map(([times, name]) => counted(Number(times), String(name)));
   return parts.join(', ').replace(/, ([^,]*)$/, ' and $1') || 'a run without swaps or faults';
 }
@@ -41,13 +41,12 @@ function offerClasses() {
   });
 }
 
-const mostMarks = 24;
-
 function offerMarks() {
-  for (const { t, text } of run.marks.slice(0, mostMarks)) {
+  for (const { t, text, source, new_leader } of run.marks) {
     const button = html('button', {}, html('li', {}, byId('marks')));
     html('span', {}, button, clock(t));
-    button.append(printable(text, 200));
+    button.append(printable(text, 200), printable(`${new_leader ? `; ${new_leader} leads` : ''}${
+      source && source !== 'plan' ? ` (${source})` : ''}`, 100));
     button.onclick = () => {
       show(t - 60e3, t + 340e3);
       canvas.focus({ preventScroll: true });

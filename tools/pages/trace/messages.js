@@ -27,7 +27,7 @@ function firstSince(time) {
 
 /** @param {number} i */
 function isDrawn(i) {
-  return past ? past.has(i) : shown[messages[i][4]];
+  return shown[messages[i][4]] && (!past || past.has(i));
 }
 
 /**

@@ -133,7 +133,7 @@ function drawPicture() {
   c.beginPath();
   c.rect(left, 0, width - left - right, pictureHigh);
   c.clip();
-  for (const draw of [drawTimes, drawPauses, drawChain, drawSteps, drawLanes, drawMessages, drawAppends, drawAway]) draw(c);
+  for (const draw of [drawTimes, drawPauses, drawChain, drawSteps, drawLanes, drawMessages, drawMarks, drawAppends, drawAway]) draw(c);
   c.restore();
   drawNames(c);
   drawWhole(c);

@@ -8,7 +8,7 @@
 /** @typedef {[lane: number, sent: number, ended: number, at: number, failed?: number]} Append -1: not known */
 /** @typedef {{ id: string, label: string, kind: string }} Lane */
 /** @typedef {{ index: number, kind: string, from: number, to: number, why?: string }} Segment */
-/** @typedef {{ t: number, lane: number, kind: string, text: string }} Mark */
+/** @typedef {{ t: number, lane: number, kind: string, text: string, source?: string, new_leader?: string }} Mark */
 /** @typedef {[name: string, from: number, to: number]} Step of a swap */
 /** @typedef {{ lane: number, from: number, to: number, kind: string, words?: string }} Away */
 /** @typedef {{ rule: string, why: string, ops: number[] }} Violation `ops`: the appends that show it */

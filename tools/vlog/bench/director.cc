@@ -96,6 +96,30 @@ Task<void> Director::Do(scenario::Event event) {
   if (faults_ != nullptr) co_await faults_->Join();
 }
 
+Status Director::StrikeNow(Strike what, NodeId node) {
+  if (stopped_at_ != Instant::Max()) return absl::FailedPreconditionError("the run has ended");
+  if (what == Strike::kRelease) return faults_->Release(node);
+  const scenario::Process who{scenario::Process::Role::kNode, static_cast<uint32_t>(node.value())};
+  const bool kills = what == Strike::kKill;
+  const scenario::Event fault =
+      kills ? scenario::Event(scenario::Kill{who, {}}) : scenario::Pause{who, {}};
+  DoneEvent event{kills ? "kill" : "pause", phase_, scheduler_.Now(), Status(), node, fault};
+  event.source = trace::RunEvent::Source::kConsole;
+  const Status done = kills ? faults_->Kill(node, {}) : faults_->Pause(node, {});
+  if (done.ok()) Injected(std::move(event), done);
+  return done;
+}
+
+bool Director::Adapt(scenario::Event* what) const {
+  Nodes up = faults_->members();
+  const bool all = std::erase_if(up, [this](NodeId node) { return !Answers(node); }) == 0;
+  auto* swap = std::get_if<scenario::Swap>(what);
+  if (swap == nullptr) return all;
+  const auto next = std::ranges::lower_bound(up, swap->place.led_by);
+  if (!up.empty()) swap->place.led_by = next == up.end() ? up.front() : *next;
+  return true;
+}
+
 DoneEvent Director::Due(const Action& action, Instant due) {
   const std::string text = scenario::Print(action.event);
   DoneEvent event{text.substr(0, text.find(' ')), phase_, due, Status(), NodeId(), action.event};
@@ -116,7 +140,12 @@ void Director::End(DoneEvent event, const Status& status) {
 }
 
 Task<void> Director::Perform(Action action, DoneEvent event) {
+  if (action.adapts && !Adapt(&action.event)) {
+    event.planned = {.fate = DoneEvent::Fate::kSkipped};
+    co_return End(std::move(event), absl::FailedPreconditionError("another node is away"));
+  }
   const scenario::Event& what = action.event;
+  event.asked = what;
   const StatusOr<Nodes> targets = co_await FindTargets(what, action.pick);
   if (stopped_at_ != Instant::Max()) co_return End(std::move(event), RunEnded());
   const auto* swap = std::get_if<scenario::Swap>(&what);
@@ -203,6 +232,7 @@ Task<void> Director::RunProcedure(scenario::Admin admin, DoneEvent event, bool r
     event.planned.fate = DoneEvent::Fate::kSkipped;
     co_return End(std::move(event), safe);
   }
+  has_run_procedures_ = true;
   if (admin.verb == scenario::Admin::Verb::kDrain)
     faults_->UndoAfter(admin.lasts, [this, node = event.node] { tasks_.Spawn(Undrain(node)); });
   const std::function<void()> began = [this, &event] {
@@ -235,9 +265,7 @@ Task<StatusOr<Director::Nodes>> Director::FindTargets(scenario::Event what, uint
     co_return nodes;
   }
   if (who->role != Role::kAny) {
-    const Answers answers = [this](NodeId node) {
-      return faults_->IsUp(node) && !faults_->IsFrozen(node);
-    };
+    const bench::Answers answers = [this](NodeId node) { return Answers(node); };
     const StatusOr<NodeId> leader =
         co_await FindLeader(means_.own->cluster(), log_, answers, tasks_);
     VLOG_CO_RETURN_IF_ERROR(leader);

@@ -26,6 +26,7 @@ struct Means {
   std::function<Lsn()> verified_end = {};  // a trim goes this far
   std::function<std::string(NodeId)> zone_of = {};
   bool allows_protocol_errors = false;
+  client::Cluster* cluster = nullptr;  // of the log; only a run with an Onlooker needs it
 };
 
 // Each event begins at its time, whatever the earlier ones are doing, so swaps may compete.
@@ -48,6 +49,15 @@ class Director {
   // Ends all faults, and waits for the events that have begun.
   Task<void> Finish();
 
+  // What somebody does to an own node on the console. kRelease ends its kills and pauses.
+  enum class Strike : uint8_t { kKill, kPause, kRelease };
+  Status StrikeNow(Strike what, NodeId node);
+  // False if the run knows that the node is down or frozen.
+  [[nodiscard]] bool Answers(NodeId node) const {
+    return faults_ == nullptr || (faults_->IsUp(node) && !faults_->IsFrozen(node));
+  }
+  [[nodiscard]] bool has_run_procedures() const { return has_run_procedures_; }
+
   // Starts a node again that has crashed, unless the plan has killed or restarted it since.
   void Revive(NodeId node);
   bool IsBeingRemoved(NodeId node) const { return faults_->IsDismissed(node); }
@@ -62,6 +72,8 @@ class Director {
   // An occurrence of the action, which has not begun.
   DoneEvent Due(const Action& action, Instant due);
   Task<void> Perform(Action action, DoneEvent event);
+  // Fits an action of the usual run to the nodes that are away. False: it is skipped.
+  bool Adapt(scenario::Event* what) const;
   Task<void> Swap(scenario::Swap swap, DoneEvent event);
   Task<Status> SwapHere(scenario::Swap swap, DoneEvent* event);
   Task<Status> SwapInChild(scenario::Swap swap, DoneEvent* event);
@@ -90,6 +102,7 @@ class Director {
   size_t occurrences_ = 0;
   size_t calls_ = 0;  // swaps and trims in flight
   bool kills_operators_ = false;
+  bool has_run_procedures_ = false;
   Instant stopped_at_ = Instant::Max();
   async::Event changed_;
   async::TaskGroup tasks_;

@@ -69,9 +69,7 @@ std::string DrawingOf(const Result& result, trace::SeenFrames frames) {
     std::string why = told == result.segments.end() ? "" : told->why;
     run.segments[seen.index] = {seen.index, seen.base, seen.kind, std::move(why), seen.from};
   }
-  for (const DoneEvent& event : result.events) {
-    if (event.asked && event.kind != "heal") run.marks.push_back({event.at, "", *event.asked});
-  }
+  run.events = result.figures.happened;
   run.changes = ChangesIn(result);
   run.away = AwayIn(result);
   Pause gap = *meter.pauses().Longest();

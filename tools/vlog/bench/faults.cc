@@ -14,27 +14,38 @@ Faults::Faults(OwnNodes& own, Wires* wires, Tell tell)
 
 Faults::~Faults() {
   for (const auto& [number, undo] : undos_) {
-    if (undo.first != 0) env_.scheduler().CancelTimer(undo.first);
+    if (undo.timer != 0) env_.scheduler().CancelTimer(undo.timer);
   }
 }
 
-void Faults::UndoAfter(const Lasts& lasts, std::function<void()> undo) {
+void Faults::UndoAfter(const Lasts& lasts, std::function<void()> undo, NodeId node) {
   const uint64_t number = next_undo_++;
   async::Scheduler& scheduler = env_.scheduler();
-  undos_[number].second = std::move(undo);
+  undos_[number] = {std::move(undo), node};
   if (lasts)
-    undos_[number].first =
+    undos_[number].timer =
         scheduler.StartTimer(scheduler.Now() + lasts->least, [this, number] { Undo(number); });
 }
 
 void Faults::Undo(uint64_t number) {
   const auto undo = undos_.extract(number);
-  env_.scheduler().CancelTimer(undo.mapped().first);
-  undo.mapped().second();
+  env_.scheduler().CancelTimer(undo.mapped().timer);
+  undo.mapped().undo();
 }
 
 void Faults::Heal() {
   while (!undos_.empty()) Undo(undos_.begin()->first);
+}
+
+Status Faults::Release(NodeId node) {
+  std::vector<uint64_t> numbers;
+  for (const auto& [number, pending] : undos_) {
+    if (pending.node == node) numbers.push_back(number);
+  }
+  if (numbers.empty()) return absl::FailedPreconditionError("no fault of the run holds the node");
+  released_.insert(node);
+  for (const uint64_t number : numbers) Undo(number);
+  return absl::OkStatus();
 }
 
 bool Faults::IsUp(NodeId node) const { return CheckUp(node).ok(); }
@@ -49,9 +60,12 @@ Status Faults::CheckUp(NodeId node) const {
 Status Faults::Kill(NodeId node, const Lasts& lasts) {
   if (!IsUp(node)) return CheckUp(node);
   Stop(node);
-  UndoAfter(lasts, [this, node, kill = ++kills_[node]] {
-    if (kill == kills_[node]) Start(node);  // else another fault has started it meanwhile
-  });
+  UndoAfter(
+      lasts,
+      [this, node, kill = ++kills_[node]] {
+        if (kill == kills_[node]) Start(node);  // else another fault has started it meanwhile
+      },
+      node);
   return absl::OkStatus();
 }
 
@@ -59,13 +73,16 @@ Status Faults::Pause(NodeId node, const Lasts& lasts) {
   if (!IsUp(node)) return CheckUp(node);
   const pid_t pid = own_.processes().pid(node);
   if (pauses_[pid]++ == 0) own_.processes().Pause(node);
-  UndoAfter(lasts, [this, node, pid] {
-    if (--pauses_[pid] > 0) return;
-    pauses_.erase(pid);
-    if (own_.processes().pid(node) != pid) return;
-    own_.processes().Resume(node);
-    TellOf("resume", node);
-  });
+  UndoAfter(
+      lasts,
+      [this, node, pid] {
+        if (--pauses_[pid] > 0) return;
+        pauses_.erase(pid);
+        if (own_.processes().pid(node) != pid) return;
+        own_.processes().Resume(node);
+        TellOf("resume", node);
+      },
+      node);
   return absl::OkStatus();
 }
 
@@ -91,6 +108,7 @@ void Faults::Retire(NodeId node) {
 
 void Faults::Stop(NodeId node) {
   down_.insert(node);
+  released_.erase(node);
   own_.processes().Kill(node);
   if (wires_ != nullptr) (void)wires_->Close(node);
 }
@@ -116,7 +134,9 @@ Task<void> Faults::AwaitReturn(NodeId node) {
 }
 
 void Faults::TellOf(const char* kind, NodeId node, const Status& status) {
-  tell_({kind, "", env_.scheduler().Now(), status, node});
+  DoneEvent event{kind, "", env_.scheduler().Now(), status, node};
+  if (released_.erase(node) > 0) event.source = trace::RunEvent::Source::kConsole;
+  tell_(std::move(event));
 }
 
 Status Faults::Impair(const scenario::Event& fault, const Lasts& lasts,

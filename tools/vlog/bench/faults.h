@@ -34,7 +34,11 @@ class Faults {
   Status Impair(const scenario::Event& fault, const Lasts& lasts,
                 const std::function<void()>& ended);
 
-  void UndoAfter(const Lasts& lasts, std::function<void()> undo);
+  // Ends the kills and pauses of the node, because the console asks for it.
+  Status Release(NodeId node);
+
+  // `node`: whose Release() also runs it.
+  void UndoAfter(const Lasts& lasts, std::function<void()> undo, NodeId node = NodeId());
   // All nodes that are down start together, because none serves without a majority.
   void Heal();
   // Until the restarted nodes serve.
@@ -74,7 +78,13 @@ class Faults {
   std::set<NodeId> dismissed_;
   std::map<pid_t, int> pauses_;
   std::vector<scenario::Event> link_faults_;
-  std::map<uint64_t, std::pair<async::TimerId, std::function<void()>>> undos_;
+  std::set<NodeId> released_;  // whose return has not been told yet
+  struct Pending {
+    std::function<void()> undo;
+    NodeId node;
+    async::TimerId timer = 0;
+  };
+  std::map<uint64_t, Pending> undos_;
   uint64_t next_undo_ = 0;
   async::TaskGroup returning_;
 };

@@ -148,7 +148,8 @@ class OneRun {
 
   Task<Status> RunOn(client::Cluster* cluster, virtuallog::SharedLog* log,
                      std::vector<Action> actions) {
-    auto console = OpenBeside(arguments_.console, *cluster, log_, own_.get());
+    auto console = OpenBeside(arguments_.console, *cluster, log_, own_.get(),
+                              [this](const console::Order& order) { return Strike(order); });
     VLOG_CO_RETURN_IF_ERROR(console);
     Clients clients;
     Status opened = co_await OpenClients(cluster, &clients);
@@ -160,6 +161,7 @@ class OneRun {
       Operator commands(cluster->env().scheduler(), shell_.arguments().cluster, log_,
                         on_own_nodes_ ? scratch_->path() : "");
       Means means{own_.get(), wires_.get(), &commands};
+      means.cluster = cluster;
       means.allows_protocol_errors = arguments_.allow_protocol_errors;
       means.zone_of = [this](NodeId node) { return arguments_.scenario.ZoneOf(node); };
       BenchRun run(*log, std::move(clients), means, &result_);
@@ -171,6 +173,15 @@ class OneRun {
     if (*console != nullptr) co_await (*console)->Close();
     if (!arguments_.messages.empty()) frames_ = wires_->TakeFrames();
     co_return opened;
+  }
+
+  Status Strike(const console::Order& order) {
+    using What = console::Order::What;
+    if (run_ == nullptr) return absl::FailedPreconditionError("the load has not begun yet");
+    if (order.what == What::kKill) return run_->Strike(Director::Strike::kKill, order.node);
+    return run_->Strike(
+        order.what == What::kPause ? Director::Strike::kPause : Director::Strike::kRelease,
+        order.node);
   }
 
   // Only where they are needed, because they add latency.

@@ -4,11 +4,13 @@
 #include "absl/strings/match.h"
 #include "loglets/host.h"
 #include "vlog/bench/segment_facts.h"
+#include "vlog/console/wish.h"
 
 namespace vlog::cli::bench {
 namespace {
 
 constexpr int kMostRestarts = 3;  // of one node
+constexpr Duration kLeaderCheck = std::chrono::milliseconds(250);
 constexpr char kProtocolStalled[] = "a replication protocol has stalled";
 
 }  // namespace
@@ -37,11 +39,53 @@ void Onlooker::LookAtChain() {
       event.to = made.kind;
       event.segment = next->index;
       event.failover = made.fail_overs > 0;
+      event.source = SourceOf(made);
       unmeasured_.emplace_back(events_.size() - 1, next->base);
     }
-    segments_.push_back({next->index, next->base, std::nullopt, made.kind, made.reason,
-                         FactsOf(log_, *next).leader});
+    const SegmentFacts facts = FactsOf(log_, *next);
+    leader_ = facts.elects ? NodeId() : facts.leader;
+    leader_seen_until_ = Instant();
+    segments_.push_back(
+        {next->index, next->base, std::nullopt, made.kind, made.reason, leader_, facts.owned});
   }
+}
+
+trace::RunEvent::Source Onlooker::SourceOf(const virtuallog::Proposal& made) const {
+  using Source = trace::RunEvent::Source;
+  if (made.fail_overs > 0) return Source::kCluster;
+  for (const auto& [node, member] : means_.cluster->members().nodes) {
+    const auto peer = means_.cluster->nodes().peers().To(node)->peer();
+    if (peer != nullptr && peer->process == made.who) return Source::kCluster;
+  }
+  // A procedure names its node. Those of the plan run in processes of their own.
+  const bool procedure = absl::StrContains(made.reason, " of node ");
+  if (made.reason == kConsoleReason || (procedure && made.who == log_.env().ProcessName()))
+    return Source::kConsole;
+  return procedure && director_.has_run_procedures() ? Source::kPlan : Source::kClient;
+}
+
+Task<void> Onlooker::LookAtLeader(async::TaskGroup& calls) {
+  async::Scheduler& scheduler = log_.env().scheduler();
+  LookAtChain();
+  if (scheduler.Now() < leader_seen_until_ && director_.Answers(leader_)) co_return;
+  const virtuallog::Segment last = log_.known_chain()->last();
+  const SegmentFacts facts = FactsOf(log_, last);
+  leader_seen_until_ = Instant::Max();
+  if (!facts.elects || facts.leader == NodeId()) co_return;
+  const Answers answers = [this](NodeId node) { return director_.Answers(node); };
+  const LogletId id{log_.name(), last.index, last.made.id};
+  const std::vector<NodeId> leaders =
+      co_await LeadersOf(*means_.cluster, id, facts.replicas, answers, calls);
+  LookAtChain();
+  leader_seen_until_ = Instant();
+  if (leaders.size() != 1 || segments_.back().index != last.index) co_return;
+  leader_seen_until_ = scheduler.Now() + kLeaderCheck;
+  const NodeId before = std::exchange(leader_, leaders.front());
+  if (before == NodeId()) segments_.back().leader = leader_;
+  if (before == NodeId() || before == leader_) co_return;
+  Note("election", leader_,
+       absl::StrCat("election in ", last.made.kind, " segment ", last.index.value()));
+  events_.back().leader = trace::LeaderName(leader_);
 }
 
 void Onlooker::MeasureStalls() {
@@ -81,6 +125,7 @@ void Onlooker::LookAtNodes(local_cluster::LocalCluster& nodes) {
 void Onlooker::Note(const char* kind, NodeId node, std::string what, Status status) {
   DoneEvent event{kind, "", log_.env().scheduler().Now(), std::move(status), node};
   event.observed = std::move(what);
+  event.source = trace::RunEvent::Source::kCluster;
   events_.push_back(std::move(event));
 }
 

@@ -1,4 +1,5 @@
-// Notes what happens in a run beside its plan: segments, and the failures of the benchmark's nodes.
+// Notes what happens in a run beside its plan: segments, elections, and the failures of the
+// benchmark's nodes.
 #ifndef VLOG_TOOLS_VLOG_BENCH_ONLOOKER_H_
 #define VLOG_TOOLS_VLOG_BENCH_ONLOOKER_H_
 
@@ -15,11 +16,16 @@ namespace vlog::cli::bench {
 // Thread rule: the shell's loop, on the main thread. All that it is given outlives it.
 class Onlooker {
  public:
+  static constexpr Duration kLeaderTick = std::chrono::milliseconds(25);
+
   Onlooker(virtuallog::SharedLog& log, Director& director, const Meter& meter)
       : log_(log), director_(director), meter_(meter) {}
 
   // Call it at the start, at the end, after each change of the chain, and at short intervals.
   void Look();
+  // Call it after each tick. If the last segment elects its leader, it asks the replicas who that
+  // is: four times a second, and each time while none is known.
+  Task<void> LookAtLeader(async::TaskGroup& calls);
 
   // All that it has seen, including those that the chain has dropped since.
   [[nodiscard]] const std::vector<ChainSegment>& segments() const { return segments_; }
@@ -28,6 +34,7 @@ class Onlooker {
 
  private:
   void LookAtChain();
+  [[nodiscard]] trace::RunEvent::Source SourceOf(const virtuallog::Proposal& made) const;
   void MeasureStalls();
   void LookAtNodes(local_cluster::LocalCluster& nodes);
   void Note(const char* kind, NodeId node, std::string what, Status status = Status());
@@ -40,6 +47,8 @@ class Onlooker {
   std::vector<DoneEvent> events_;
   // The events of segments that have no acknowledged record yet, with their bases.
   std::vector<std::pair<size_t, Lsn>> unmeasured_;
+  NodeId leader_;              // of the last segment, as it was last observed
+  Instant leader_seen_until_;  // when it has to be asked again
   std::map<NodeId, int> exits_;
   std::set<std::pair<NodeId, bool>> logged_;  // a node, and whether it was an error or a stall
 };

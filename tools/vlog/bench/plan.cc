@@ -125,7 +125,8 @@ std::optional<scenario::Process> TargetOf(const scenario::Event& event) {
     return Process{node == NodeId() ? Process::Role::kAny : Process::Role::kNode,
                    static_cast<uint32_t>(node.value())};
   };
-  if (const auto* disk = std::get_if<scenario::Disk>(&event)) return numbered(disk->node);
+  if (const auto* disk = std::get_if<scenario::Disk>(&event))
+    return disk->who.value_or(numbered(disk->node));
   if (const auto* restart = std::get_if<scenario::Restart>(&event)) return numbered(restart->node);
   if (const auto* cut = std::get_if<scenario::Cut>(&event); cut != nullptr && cut->from.empty())
     return cut->who.value_or(numbered(NodeId()));
@@ -145,6 +146,7 @@ bool IsForSimulator(const scenario::Event& event) {
   if (const auto who = TargetOf(event); who && who->role == scenario::Process::Role::kClient)
     return who->number == 0 || !std::holds_alternative<scenario::Slow>(event);
   if (const auto* kill = std::get_if<scenario::Kill>(&event)) return kill->power;
+  if (const auto* cut = std::get_if<scenario::Cut>(&event)) return cut->with_clients;
   if (const auto* lose = std::get_if<scenario::Lose>(&event)) return lose->node != NodeId();
   if (const auto* restart = std::get_if<scenario::Restart>(&event)) return restart->older;
   if (const auto* disk = std::get_if<scenario::Disk>(&event))
@@ -257,6 +259,7 @@ std::vector<Action> UsualActions(const Stage& stage) {
     actions.push_back(Action{at, SwapTo(round[i % round.size()], leader)});
   }
   if (kills) actions.push_back(Action{stage.time * 17 / 20, KillLeaderFor(stage.time / 20)});
+  for (Action& action : actions) action.adapts = kills;
   return actions;
 }
 

@@ -19,7 +19,8 @@ struct Action {
   std::optional<scenario::WhenReaches> when = {};
   size_t line = 0;  // the same for the occurrences of one line
   bool repeats = false;
-  uint64_t pick = 0;  // as in scenario::DrawnEvent
+  uint64_t pick = 0;    // as in scenario::DrawnEvent
+  bool adapts = false;  // of the usual run: it names no node that is away, and kills no second one
 };
 
 struct Stage {

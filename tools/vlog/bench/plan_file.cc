@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "sim/measure/comparison.h"
 #include "sim/scenario/check.h"
 #include "sim/scenario/parse.h"
 #include "vlog/bench/plan.h"
@@ -28,7 +31,6 @@ void TakeLoad(const scenario::Scenario& plan, Setup* setup) {
   setup->record_bytes = std::max<uint64_t>(plan.write.bytes.most, RecordHead::kBytes);
   setup->time = plan.end;
   setup->planned = true;
-  setup->scenario = scenario::Print(plan);
   setup->poisson = plan.poisson;
   setup->rate = 0;
   setup->outstanding = 0;
@@ -50,40 +52,82 @@ bool Counts(const scenario::Expectation& expectation, const scenario::Scenario& 
   });
 }
 
-void TakePlan(const scenario::Scenario& plan, bool own_nodes, Arguments* arguments) {
+// Returns the plan without what the benchmark cannot apply, and names that in `left_out`.
+scenario::Scenario Applied(scenario::Scenario plan, bool own_nodes, bool beside,
+                           std::vector<std::string>* left_out) {
+  const scenario::Scenario usual;
+  const bool measures = plan.Measures();
+  const auto drop = [&](auto scenario::Scenario::*setting, const char* name) {
+    if (std::exchange(plan.*setting, usual.*setting) != usual.*setting && name != nullptr)
+      left_out->emplace_back(name);
+  };
+  using scenario::Scenario;
+  const bool delays =
+      plan.zone_delay || (plan.delay != usual.delay && plan.delay.most > Duration(0));
+  if (!own_nodes) {
+    drop(&Scenario::nodes, "nodes, on an existing cluster");
+    drop(&Scenario::zones, "zones, on an existing cluster");
+    drop(&Scenario::client_zones, nullptr);
+    drop(&Scenario::reader_zones, nullptr);
+    if (delays) left_out->emplace_back("delay, on an existing cluster");
+    plan.delay = {};
+    plan.zone_delay.reset();
+    drop(&Scenario::link_bytes_per_second, "links, on an existing cluster");
+    drop(&Scenario::rehome_after, "rehome, on an existing cluster");
+  }
+  for (auto [given, setting] : {std::pair(delays, "delay"),
+                                {plan.Has<scenario::Load>(), "load"},
+                                {plan.link_bytes_per_second > 0, "links"}}) {
+    if (beside && given)
+      left_out->push_back(absl::StrCat(setting, ", for the systems of --beside"));
+  }
+  drop(&Scenario::disks, "disks");
+  drop(&Scenario::runs, "run");
+  drop(&Scenario::logs, "logs");
+  drop(&Scenario::cpu, "cpu");
+  drop(&Scenario::certificates, "certificates");
+  drop(&Scenario::archive_every, "archive");
+  drop(&Scenario::lasting, "lasting");
+  drop(&Scenario::lasting_disk, nullptr);
+  drop(&Scenario::resting, nullptr);
+  drop(&Scenario::vary, "vary");
+  drop(&Scenario::limits, "limits");
+  drop(&Scenario::draw, "draw");
+  std::erase_if(plan.events, [&](const scenario::TimedEvent& event) {
+    // On an existing cluster, PlanActions() refuses every fault.
+    const bool kept = !IsForSimulator(event.event) || (!own_nodes && IsFault(event.event));
+    if (!kept) left_out->push_back(scenario::Print(event));
+    return !kept;
+  });
+  if (plan.Measures() != measures) plan.mode = scenario::Mode::kMeasuring;
+  return plan;
+}
+
+// What decides the figures of a variant.
+std::string Essence(scenario::Scenario plan) {
+  plan.choices.clear();
+  plan.expect.clear();
+  plan.mode = scenario::Mode::kInferred;
+  return scenario::Print(plan);
+}
+
+std::string LabelOf(const scenario::Scenario& plan) {
+  return measure::Variant{plan.choices}.Label();
+}
+
+void TakePlan(const scenario::Scenario& plan, scenario::Scenario applied, bool own_nodes,
+              Arguments* arguments) {
   TakeLoad(plan, &arguments->setup);
   arguments->scenario = plan;
-  const bool delays = plan.zone_delay ||
-                      (plan.delay != scenario::Scenario().delay && plan.delay.most > Duration(0));
-  const bool beside = !arguments->beside.empty();
-  for (auto [given, setting] :
-       {std::pair(!own_nodes && !plan.zones.empty(), "zones, on an existing cluster"),
-        std::pair(!own_nodes && delays, "delay, on an existing cluster"),
-        std::pair(beside && delays, "delay, for the systems of --beside"),
-        std::pair(beside && plan.Has<scenario::Load>(), "load, for the systems of --beside"),
-        std::pair(!own_nodes && plan.link_bytes_per_second > 0, "links, on an existing cluster"),
-        std::pair(beside && plan.link_bytes_per_second > 0, "links, for the systems of --beside"),
-        std::pair(plan.disks != scenario::Disks(), "disks"), std::pair(!plan.runs.empty(), "run"),
-        std::pair(plan.logs > 1, "logs"), std::pair(plan.cpu > Duration(0), "cpu"),
-        std::pair(plan.certificates != scenario::Certificates::kNone, "certificates"),
-        std::pair(plan.archive_every > Duration(0), "archive"),
-        std::pair(!own_nodes && plan.rehome_after > Duration(0), "rehome, on an existing cluster"),
-        std::pair(plan.lasting > Duration(0), "lasting"), std::pair(!plan.vary.empty(), "vary"),
-        std::pair(plan.limits != ProtocolLimits(), "limits"),
-        std::pair(plan.draw.thousandths > 0, "draw")}) {
-    if (given) arguments->left_out.emplace_back(setting);
-  }
-  for (const scenario::TimedEvent& event : plan.events) {
-    // On an existing cluster, PlanActions() refuses every fault.
-    bool kept = !IsForSimulator(event.event) || (!own_nodes && IsFault(event.event));
-    if (kept) arguments->events.push_back(event);
-    if (!kept) arguments->left_out.push_back(scenario::Print(event));
-  }
+  arguments->events.insert(arguments->events.end(), applied.events.begin(), applied.events.end());
+  applied.expect.clear();
   for (const scenario::Expectation& expectation : plan.expect) {
     bool possible = CheckExpectation(expectation, own_nodes).ok() && Counts(expectation, plan);
     if (possible) arguments->expect.push_back(expectation);
+    if (possible) applied.expect.push_back(expectation);
     if (!possible) arguments->not_checked.push_back("expect " + scenario::Print(expectation));
   }
+  arguments->setup.scenario = scenario::Print(applied);
   arguments->calm = arguments->events.empty();
 }
 
@@ -95,10 +139,24 @@ StatusOr<std::vector<Arguments>> ReadPlan(std::string_view text, const Arguments
       scenario::ParseScenarios(text, given.plan, given.set);
   VLOG_RETURN_IF_ERROR(all);
   std::vector<Arguments> variants;
+  std::map<std::string, const scenario::Scenario*> by_essence;
   for (const scenario::Scenario& plan : *all) {
     Status size = scenario::CheckSize(plan);
     if (!size.ok()) return Annotate(size, given.plan);
-    TakePlan(plan, own_nodes, &variants.emplace_back(given));
+    Arguments& variant = variants.emplace_back(given);
+    const scenario::Scenario applied =
+        Applied(plan, own_nodes, !given.beside.empty(), &variant.left_out);
+    const scenario::Scenario& twin = *by_essence.try_emplace(Essence(applied), &plan).first->second;
+    if (Essence(twin) != Essence(plan)) {
+      std::vector<std::string> lines = variant.left_out;
+      if (lines.empty()) Applied(twin, own_nodes, /*beside=*/false, &lines);
+      return absl::InvalidArgumentError(absl::StrCat(
+          given.plan, ": the variants ", scenario::Quoted(LabelOf(twin)), " and ",
+          scenario::Quoted(LabelOf(plan)), " would run alike, because the benchmark leaves out ",
+          scenario::Quoted(absl::StrJoin(lines, "; ")),
+          "; compare them with vlog-sim, or choose one with --set"));
+    }
+    TakePlan(plan, applied, own_nodes, &variant);
   }
   return variants;
 }

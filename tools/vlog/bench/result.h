@@ -105,6 +105,8 @@ struct DoneEvent {
   // Of an observed segment.
   std::optional<Pause> stall = {};
   bool failover = false;
+  trace::RunEvent::Source source = trace::RunEvent::Source::kPlan;
+  std::string leader = {};  // as RunEvent's
 
   Instant due() const { return planned.occurrence > 0 ? planned.due : at; }
   bool swap() const { return kind == "swap"; }
@@ -118,7 +120,8 @@ struct ChainSegment {
   std::optional<Lsn> end;
   std::string kind;
   std::string why;
-  NodeId leader;  // that it began with; 0: its kind does not say
+  NodeId leader;       // the first one that was observed; 0: none
+  bool owned = false;  // a client leads it
 };
 
 using env::Machine;
@@ -166,8 +169,10 @@ struct Result {
 };
 
 inline double GotPerSecond(const Result& result) { return result.figures.writes().all.rate(); }
-// Takes the events that are listed, and counts all.
+// Takes the events that are listed, and counts all. REQUIRES: the result has its segments.
 void TakeEvents(std::vector<DoneEvent> events, Result* result);
+// The entry of the list that all outputs share. A fault that was not applied has the type kOther.
+trace::RunEvent RunEventOf(const DoneEvent& event, Instant start);
 // Whether a run got what it asked for. Where it did not, latencies grow with the length of the run
 // and say nothing. Always true of a closed loop.
 bool RateReached(const Result& result);

@@ -20,12 +20,6 @@ std::string Short(double value) {
   return text;
 }
 
-std::string Json(const measure::LatencyRows& rows) {
-  JsonArray json;
-  for (const auto& [bucket, count] : rows) json.Raw(absl::StrCat("[", bucket, ",", count, "]"));
-  return json.Finish();
-}
-
 std::string Quantiles(const Latencies& histogram) {
   JsonObject json;
   json.Raw("p50", Short(MillisAt(histogram, 0.5))).Raw("p90", Short(MillisAt(histogram, 0.9)));
@@ -108,6 +102,7 @@ class Writer {
     json.Number("failed", result_.failed).Number("unknown", result_.unknown);
     json.Number("violations", result_.violation.empty() ? 0 : 1);
     for (const auto& [key, count] : result_.figures.events.Values()) json.Number(key, count);
+    for (const auto& [key, count] : result_.figures.totals.Values()) json.Number(key, count);
     return json.Number("low_tails", result_.low_tails).Finish();
   }
 
@@ -151,12 +146,14 @@ class Writer {
     json->Raw("latency_ms", Quantiles(meter_.latency()));
     const measure::Series& series = meter_.series(meter_.writes());
     JsonArray pieces;
-    for (const measure::Tally& tick : series.timeline()) pieces.Raw(Json(tick.latency.Rows()));
+    for (const measure::Tally& tick : series.timeline())
+      pieces.Raw(measure::RowsJson(tick.latency.Rows()));
     json->Raw("latency_tick_ms", Short(Millis(series.tick()))).Raw("latency", pieces.Finish());
     JsonObject kinds;
     for (size_t i = 1; i < series.kinds().size(); ++i) {
       const Latencies& latency = series.kinds()[i].latency;
-      if (latency.count() > 0) kinds.Raw(meter_.times().kinds.names()[i], Json(latency.Rows()));
+      if (latency.count() > 0)
+        kinds.Raw(meter_.times().kinds.names()[i], measure::RowsJson(latency.Rows()));
     }
     json->Raw("kinds", kinds.Finish());
   }
@@ -194,6 +191,7 @@ class Writer {
       if (!event.swap() && event.call > Duration(0)) json.Raw("call_ms", Short(Millis(event.call)));
       if (event.asked) json.Text("what", scenario::Print(*event.asked));
       if (!event.observed.empty()) json.Text("what", event.observed).Bool("observed", true);
+      AddCause(RunEventOf(event, start_), &json);
       if (!event.phase.empty()) json.Text("phase", event.phase);
       if (!event.status.ok()) json.Text("error", Message(event.status));
       if (event.swap()) AddSwap(event, &json);

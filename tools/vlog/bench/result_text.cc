@@ -86,6 +86,7 @@ std::string Verdict(const Result& result) {
     if (!event.observed.empty() && !event.status.ok())
       absl::StrAppend(&out, "THE RUN FAILED: ", PrintableLines(Message(event.status)), "\n");
   }
+  if (!result.events.empty()) out += "Events: " + result.figures.totals.Text() + ".\n";
   if (const std::string events = result.figures.events.Text(); !events.empty())
     out += events + ".\n";
   return out;
@@ -118,6 +119,14 @@ std::string PauseText(const Result& result, const DoneEvent& event) {
   return absl::StrFormat(" %14.1f", Millis(pause->length));
 }
 
+// Whatever the plan did not cause names its source.
+std::string CauseText(const DoneEvent& event) {
+  return absl::StrCat(event.leader.empty() ? "" : "  " + event.leader + " leads",
+                      event.source == trace::RunEvent::Source::kPlan
+                          ? ""
+                          : absl::StrCat("  (", trace::ToString(event.source), ")"));
+}
+
 std::string EventTable(const Result& result) {
   if (result.events.empty()) return "";
   std::string out =
@@ -130,7 +139,7 @@ std::string EventTable(const Result& result) {
       out += absl::StrFormat("%-22s%s  ", Printable(event.from + " to " + event.to),
                              PauseText(result, event));
     if (!event.observed.empty()) {
-      out += Printable(event.observed) + "\n";
+      out += Printable(event.observed) + CauseText(event) + "\n";
       continue;
     }
     out += event.measured ? absl::StrFormat("%-22s", NameOf(event)) : NameOf(event);
@@ -149,7 +158,7 @@ std::string EventTable(const Result& result) {
     }
     if (const double late = Millis(event.at - event.due()); late > measure::kLateEventMillis)
       absl::StrAppendFormat(&out, "  began %.0f ms late", late);
-    out += "\n";
+    out += CauseText(event) + "\n";
   }
   return out;
 }
@@ -250,7 +259,7 @@ std::string LoadLines(const Result& result) {
     if (setup.poisson) out += "Arrivals are a Poisson process.\n";
     if (between >= kSparseMillis && !setup.poisson) {
       absl::StrAppendFormat(
-          &out, "Records are due every %.0f ms; shorter write stalls cannot be seen.\n", between);
+          &out, "Records are due every %.0f ms, so a shorter outage can go unseen.\n", between);
     }
   } else {
     absl::StrAppendFormat(&out,

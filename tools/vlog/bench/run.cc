@@ -94,6 +94,7 @@ Task<void> BenchRun::Run(std::vector<Action> actions) {
   meter_->NoteChain(*log_.known_chain(), start);
   onlooker_.Look();
   looking_.Spawn(WatchChain());
+  looking_.Spawn(WatchLeader());
   looking_.Spawn(live_.Run());
   if (wires_ != nullptr) looking_.Spawn(AwaitWarmUp());
   if (result_->setup.tails > 0) looking_.Spawn(CheckTails(end));
@@ -150,6 +151,13 @@ Task<void> BenchRun::WatchChain() {
   }
 }
 
+Task<void> BenchRun::WatchLeader() {
+  for (Status waited; !over_ && !absl::IsCancelled(waited);) {
+    co_await onlooker_.LookAtLeader(looking_);
+    if (!over_) waited = co_await ended_.Wait(scheduler_.Now() + Onlooker::kLeaderTick);
+  }
+}
+
 Task<void> BenchRun::CheckTails(Instant end) {
   measure::LoadOptions options{.read_percent = {100'000}, .tick = kLoadTick, .meter = meter_};
   options.on_stale_read = [this] { ++result_->low_tails; };
@@ -181,10 +189,10 @@ void BenchRun::Conclude() {
   onlooker_.Look();
   std::vector<DoneEvent> events = director_.done();
   events.insert(events.end(), onlooker_.events().begin(), onlooker_.events().end());
+  result_->segments = onlooker_.segments();
   TakeEvents(std::move(events), result_);
   const Setup& setup = result_->setup;
   result_->figures.replication = {setup.nodes, setup.replicas, setup.copies_before_ack};
-  result_->segments = onlooker_.segments();
 }
 
 }  // namespace vlog::cli::bench

@@ -28,6 +28,7 @@ class BenchRun {
   // Nothing more is sent, and nothing more happens; what was written is still read back.
   void Stop();
   void Reached(const scenario::WhenReaches& message) { director_.Reached(message); }
+  Status Strike(Director::Strike what, NodeId node) { return director_.StrikeNow(what, node); }
 
  private:
   struct Reader {
@@ -41,6 +42,7 @@ class BenchRun {
   Task<void> AwaitWarmUp();
   // Notes each new segment when this process hears of it, and looks after the nodes.
   Task<void> WatchChain();
+  Task<void> WatchLeader();
   Task<void> CheckTails(Instant end);
   std::optional<double> LastPause() const;
   Task<void> ReadBack();

@@ -37,7 +37,8 @@ Task<void> AskWhetherItLeads(Task<StatusOr<server::NodeStatus>> call, NodeId nod
   }
 }
 
-// The replicas that say of themselves that they lead the loglet.
+}  // namespace
+
 Task<std::vector<NodeId>> LeadersOf(client::Cluster& cluster, LogletId id,
                                     std::vector<NodeId> replicas, Answers answers,
                                     async::TaskGroup& calls) {
@@ -47,7 +48,9 @@ Task<std::vector<NodeId>> LeadersOf(client::Cluster& cluster, LogletId id,
   for (const NodeId node : replicas) {
     if (!answers(node)) continue;
     ++round->open;
-    calls.Spawn(AskWhetherItLeads(cluster.nodes().StatusOf(node, deadline), node, id, round));
+    calls.Spawn(
+        AskWhetherItLeads(server::AskStatus(cluster.nodes().peers().Beside(node), deadline, id.log),
+                          node, id, round));
   }
   for (Status waited; waited.ok() && round->open > 0;) {
     if (!round->leaders.empty() && 2 * round->answered > replicas.size())
@@ -57,14 +60,13 @@ Task<std::vector<NodeId>> LeadersOf(client::Cluster& cluster, LogletId id,
   co_return round->leaders;
 }
 
-}  // namespace
-
 SegmentFacts FactsOf(virtuallog::SharedLog& log, const virtuallog::Segment& segment) {
   const loglets::Needs whole = NeedsOfProposal(log.factory(), segment.made);
   const loglets::Needs& needs = whole.groups()[0];
   SegmentFacts facts;
   facts.leader = needs.all_of.empty() ? needs.first_leader : needs.all_of.front().node;
   facts.elects = needs.all_of.empty() && needs.owner.empty();
+  facts.owned = !needs.owner.empty();
   facts.replicas = client::NodesWithCopies(needs);
   facts.copies = static_cast<uint32_t>(facts.replicas.size());
   facts.write_quorum = static_cast<uint32_t>(needs.acknowledging());

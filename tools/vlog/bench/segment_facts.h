@@ -11,19 +11,26 @@
 namespace vlog::cli::bench {
 
 struct SegmentFacts {
-  NodeId leader;              // the sequencer, or who led first
+  NodeId leader;              // the sequencer, or who was asked to lead first
   uint32_t copies = 0;        // 0, as all others: the kind is not known here
   uint32_t write_quorum = 0;  // copies before an acknowledgement
   std::vector<NodeId> replicas = {};
   bool elects = false;
+  bool owned = false;  // by a client
 };
 SegmentFacts FactsOf(virtuallog::SharedLog& log, const virtuallog::Segment& segment);
 
 // False of a node that is known to be down or frozen.
 using Answers = std::function<bool(NodeId)>;
 
+// The replicas that say of themselves that they lead the loglet. Requests to slow nodes may outlast
+// the call, in `calls`.
+Task<std::vector<NodeId>> LeadersOf(client::Cluster& cluster, LogletId id,
+                                    std::vector<NodeId> replicas, Answers answers,
+                                    async::TaskGroup& calls);
+
 // Who orders the records of the log's last segment now; 0: a client. kUnavailable: nobody does, or
-// more than one node says so, for 5 s. Requests to slow nodes may outlast the call, in `calls`.
+// more than one node says so, for 5 s.
 Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLog& log,
                                   Answers answers, async::TaskGroup& calls);
 

@@ -34,7 +34,7 @@ Judgement Judge(const scenario::Expectation& expectation, const Result& result) 
   std::set<size_t> seen;
   for (const DoneEvent& event : result.events) {
     if (event.swap() && event.status.ok()) ++facts.swaps;
-    if (!event.observed.empty()) continue;
+    if (!event.observed.empty() || event.source != trace::RunEvent::Source::kPlan) continue;
     if (event.kind == "heal" || (!event.status.ok() && !event.measured)) continue;
     if (event.planned.occurrence > 0 && !seen.insert(event.planned.occurrence).second) continue;
     facts.events.push_back(

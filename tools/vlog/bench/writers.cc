@@ -37,6 +37,7 @@ measure::LoadOptions Writers::OptionsWith(measure::Deliveries* deliveries) {
 void Writers::Start(Instant now, Instant end) {
   const Setup& setup = result_->setup;
   result_->meter.Start(now, end, setup.warmup, WritesOf(setup.target));
+  result_->meter.ExcludeIdleTime();
   if (setup.poisson) schedule_.UsePoissonArrivals(static_cast<uint64_t>(now.since_start().count()));
   schedule_.Set(now, setup.rate, setup.outstanding);
 }

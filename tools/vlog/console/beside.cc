@@ -8,11 +8,12 @@ namespace vlog::cli {
 
 StatusOr<std::unique_ptr<console::Console>> OpenBeside(const ConsoleWish& wish,
                                                        client::Cluster& cluster, std::string log,
-                                                       OwnNodes* own) {
+                                                       OwnNodes* own, console::Striker strike) {
   if (!wish.open) return std::unique_ptr<console::Console>();
   console::Options options;
   options.allow = wish.allow;
   options.own = own;
+  options.strike = std::move(strike);
   options.tell = Say;
   auto opened = console::Console::Open(cluster, std::move(log), std::move(options));
   if (opened.ok()) Say("live console: " + (*opened)->address());

@@ -21,7 +21,8 @@ void AddConsoleFlags(CLI::App* command, ConsoleWish* wish);
 // that is allowed; may be null. Errors as Console::Open().
 StatusOr<std::unique_ptr<console::Console>> OpenBeside(const ConsoleWish& wish,
                                                        client::Cluster& cluster, std::string log,
-                                                       OwnNodes* own);
+                                                       OwnNodes* own,
+                                                       console::Striker strike = nullptr);
 
 }  // namespace vlog::cli
 

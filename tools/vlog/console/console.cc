@@ -34,7 +34,7 @@ Console::Console(client::Cluster& cluster, std::string log, Options options)
       log_(log),
       options_(std::move(options)),
       watch_(cluster, log),
-      orders_(cluster, log, options_.own, options_.tell) {
+      orders_(cluster, log, options_.own, options_.strike, options_.tell) {
   if (options_.allow.empty()) return;
   // Not the Env's generator, whose other outputs are public and would predict it.
   std::random_device device;
@@ -78,7 +78,7 @@ std::string Console::address() const {
 
 Sentence Console::Look() {
   watch_.Want();
-  return Tell(watch_.picture());
+  return watch_.fresh() ? Tell(watch_.picture()) : Sentence{"", "Asking the nodes..."};
 }
 
 Task<void> Console::Close() {
@@ -99,6 +99,7 @@ HttpResponse Console::Feed(const HttpRequest& request) {
   JsonObject json;
   json.Text("format", "vlog-console/1").Text("log", log_);
   json.Number("now", static_cast<uint64_t>(watch_.Elapsed() / std::chrono::milliseconds(1)));
+  json.Bool("fresh", watch_.fresh()).Raw("processes", orders_.ProcessesJson());
   AddTo(&json, watch_.picture());
   watch_.samples().AddTo(&json, NumberIn(request.query, "after"));
   json.Number("tail", watch_.samples().tail().value());

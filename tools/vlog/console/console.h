@@ -16,6 +16,7 @@ struct Options {
   std::string listen = "127.0.0.1:0";  // port 0: any that is free
   std::set<std::string> allow = {};    // groups of orders; none: it only shows
   OwnNodes* own = nullptr;             // nodes that may be killed where kMayStrike is allowed
+  Striker strike = nullptr;            // null: the console signals those nodes itself
   // Gets a line for each order that has ended.
   std::function<void(const std::string&)> tell = [](const std::string&) {};
 };

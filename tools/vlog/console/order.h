@@ -2,6 +2,7 @@
 #ifndef VLOG_TOOLS_VLOG_CONSOLE_ORDER_H_
 #define VLOG_TOOLS_VLOG_CONSOLE_ORDER_H_
 
+#include <functional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -22,6 +23,9 @@ struct Order {
   std::string kind;         // of a plan and a swap
   NodeId node;              // that leads, or that it is done to
 };
+
+// Kills, starts, pauses or resumes a node on behalf of a console, and does not wait for it.
+using Striker = std::function<Status(const Order&)>;
 
 // {"key":"...","do":"swap","kind":"raft","node":2}. kInvalidArgument: it is none.
 // kPermissionDenied: another key, or nobody allowed it.

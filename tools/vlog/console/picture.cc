@@ -29,6 +29,8 @@ std::vector<NodeId> LeadersOf(const ClusterView& view, const LogHealth& health) 
     if (view.Lives(life)) leaders.push_back(life.node);
   }
   if (health.leader) leaders.push_back(*health.leader);
+  std::ranges::sort(leaders);
+  leaders.erase(std::unique(leaders.begin(), leaders.end()), leaders.end());
   return leaders;
 }
 
@@ -91,11 +93,12 @@ Sentence Tell(const Picture& picture) {
                 (health.problem.empty() ? "." : ": " + health.problem + ".");
     return told;
   }
-  std::string leader = "node " + client::Listed(leaders);
+  const bool several = leaders.size() > 1 && !needs_no_leader;
+  std::string leader = (several ? "nodes " : "node ") + client::Listed(leaders);
   if (needs_no_leader) leader = open.needs.external ? "an engine" : "a client";
   if (away.empty()) leader[0] = absl::ascii_toupper(leader[0]);
   told.rest = absl::StrCat(away.empty() ? "All nodes are up. " : "The log is available: ", leader,
-                           " leads (", open.kind, ").");
+                           several ? " lead (" : " leads (", open.kind, ").");
   return told;
 }
 

@@ -24,6 +24,7 @@ Watch::Watch(client::Cluster& cluster, std::string log)
   for (const auto& [number, member] : cluster.members().nodes) {
     client::NodeView& node = picture_.view.nodes[number];
     node.member = member;
+    nodes_asked_[number] = Instant();
     node.answer = absl::UnavailableError("not polled yet by the console");
   }
 }
@@ -44,7 +45,15 @@ Task<void> Watch::Stop() {
 void Watch::Want() {
   bool slept = scheduler_.Now() > wanted_until_;
   wanted_until_ = scheduler_.Now() + kInterest;
-  if (slept) wanted_.NotifyAll();
+  if (!slept) return;
+  wanted_since_ = scheduler_.Now();
+  wanted_.NotifyAll();
+}
+
+bool Watch::fresh() const {
+  return chain_asked_ >= wanted_since_ &&
+         std::ranges::all_of(nodes_asked_,
+                             [this](const auto& each) { return each.second >= wanted_since_; });
 }
 
 Task<bool> Watch::Wanted() {
@@ -57,19 +66,20 @@ Task<bool> Watch::Wanted() {
 
 Task<void> Watch::FollowNode(NodeId number) {
   client::NodeView& node = picture_.view.nodes.at(number);
-  Instant asked;
+  Instant& asked = nodes_asked_.at(number);
   while (true) {
     bool wanted = co_await Wanted();
     if (!wanted) break;
     Instant now = scheduler_.Now();
-    StatusOr<server::NodeStatus> status = co_await cluster_.nodes().StatusOf(number, now + kAnswer);
+    StatusOr<server::NodeStatus> status =
+        co_await server::AskStatus(cluster_.nodes().peers().Beside(number), now + kAnswer, log_);
     node.answer = status.status();
     uint64_t before = node.status.journal.stats.groups;
     node.status = status.ok() ? *std::move(status) : server::NodeStatus();
     uint64_t syncs = node.status.journal.stats.groups;
     double seconds = std::chrono::duration<double>(now - asked).count();
     picture_.syncs.erase(number);
-    if (before > 0 && syncs >= before) {
+    if (before > 0 && syncs >= before && asked >= wanted_since_) {
       picture_.syncs[number] = static_cast<double>(syncs - before) / seconds;
     }
     asked = now;
@@ -84,6 +94,7 @@ Task<void> Watch::FollowChain() {
     if (!wanted) break;
     Instant now = scheduler_.Now();
     co_await AskMetastore();
+    chain_asked_ = now;
     // Whatever came back at once is asked again a little later.
     Status slept = co_await ended_.Wait(now + kPeriod);
     if (absl::IsCancelled(slept)) break;
@@ -95,8 +106,10 @@ Task<void> Watch::AskMetastore() {
   StatusOr<metastore::Directory> directory = co_await cluster_.metastore().ReadDirectory();
   view.metastore = directory.status();
   if (directory.ok()) view.directory = *std::move(directory);
+  // The first look does not wait for a change.
+  const Version known = chain_asked_ >= wanted_since_ ? version_ : Version();
   StatusOr<metastore::Versioned> value =
-      co_await cluster_.metastore().AwaitNewer(log_, version_, scheduler_.Now() + kAnswer);
+      co_await cluster_.metastore().AwaitNewer(log_, known, scheduler_.Now() + kAnswer);
   if (!value.ok()) co_return;
   StatusOr<virtuallog::Chain> chain = virtuallog::Chain::Decode(value->value);
   if (!chain.ok()) {
@@ -113,7 +126,10 @@ Task<void> Watch::TakeSamples() {
     if (!wanted) break;
     Instant now = scheduler_.Now();
     bool known = !picture_.view.logs.empty() && !picture_.view.logs.front().segments.empty();
-    if (known) {
+    // An old tail with a new time would make the next sample look like a burst.
+    const bool heard = std::ranges::any_of(picture_.view.nodes,
+                                           [](const auto& each) { return each.second.serves(); });
+    if (known && heard && fresh()) {
       SegmentIndex segment = picture_.view.logs.front().segments.back().index;
       samples_.Add(now - started_, TailOf(picture_), segment);
     }

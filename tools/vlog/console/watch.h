@@ -24,6 +24,8 @@ class Watch {
 
   // Somebody looks now.
   void Want();
+  // The metastore and each node were asked since somebody began to look.
+  [[nodiscard]] bool fresh() const;
   const Picture& picture() const { return picture_; }
   const Samples& samples() const { return samples_; }
   Version chain_version() const { return version_; }
@@ -44,7 +46,11 @@ class Watch {
   Picture picture_;
   Version version_;  // of the chain in the picture; 0: none is known
   Samples samples_;
+  Instant wanted_since_ = started_;
   Instant wanted_until_;
+  // When the last requests began that have ended.
+  std::map<NodeId, Instant> nodes_asked_;
+  Instant chain_asked_;
   bool over_ = false;
   async::Event wanted_;
   async::Event ended_;

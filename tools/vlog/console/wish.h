@@ -7,6 +7,9 @@
 
 namespace vlog::cli {
 
+// In the chain, of the swaps that the page has asked for.
+inline constexpr const char* kConsoleReason = "vlog console";
+
 struct ConsoleWish {
   bool open = false;            // --console
   std::set<std::string> allow;  // --allow

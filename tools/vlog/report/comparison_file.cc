@@ -13,7 +13,9 @@ namespace {
 constexpr char kComparisonShape[] = R"({"files": [{
   "name": "", "simulated?": null, "about?": "", "version?": "", "machine?": "", "variants": [{
   "name": "", "kind": "", "seconds": 0, "choices?": {"*": ""}, "left_out?": [""],
-  "scenario?": "", "mode?": "", "runs": [{
+  "scenario?": "", "mode?": "", "buckets_per_octave?": 0, "histograms?": {"*": [[0,0]]}, "runs": [{
+    "faults?": 0, "swaps?": 0, "failovers?": 0, "elections?": 0,
+    "events?": [{"at_ms": 0, "what": "", "type": "", "source": "", "new_leader?": ""}],
     "events_due?": 0, "events_failed?": 0, "events_unstarted?": 0, "events_skipped?": 0,
     "events_late?": 0,
     "cluster_nodes?": 0, "log_replicas?": 0, "log_write_quorum?": 0,

@@ -34,7 +34,8 @@ int NodeIn(const std::string& word) {
 
 json::object Segment(const Served& served, double from, double to) {
   json::object segment{{"kind", served.kind}, {"from_ms", from}, {"to_ms", to}};
-  if (served.leader > 0) segment["leader"] = served.leader;
+  // For the other types, the demo only knows whom it has asked to lead.
+  if (served.leader > 0 && served.kind == "sequencer") segment["leader"] = served.leader;
   return segment;
 }
 

@@ -35,7 +35,7 @@ constexpr char kShape[] = R"({
   "events": [{"kind": "", "at_ms": 0, "due_ms?": 0,
               "call_ms?": 0, "from?": "", "to?": "", "node?": 0,
               "gap_ms?": 0, "gap_at_ms?": 0, "seal_at_ms?": 0, "what?": "", "error?": "",
-              "observed?": null, "failover?": null,
+              "observed?": null, "failover?": null, "type?": "", "source?": "", "new_leader?": "",
               "parts_ms?": {"plan": 0, "prepare": 0, "seal": 0, "write_chain": 0,
                             "first_append": 0},
               "acks?": [[0,0]]}],

@@ -21,7 +21,7 @@ constexpr char kTraceShape[] = R"({
   "lanes": [{"id": "", "label": "", "kind": ""}], "classes": [""], "names": [""],
   "messages": [[0,0,0,0,0,0,0,0,0]], "ops": [[0]],
   "segments": [{"index": 0, "kind": "", "from": 0, "to": 0, "why?": ""}],
-  "marks": [{"t": 0, "lane": 0, "kind": "", "text": ""}],
+  "marks": [{"t": 0, "lane": 0, "kind": "", "text": "", "source?": "", "new_leader?": ""}],
   "changes": [{"segment": 0, "steps": [["",0,0]]}], "leads": [[0,0,0,""]],
   "away": [{"lane": 0, "from": 0, "to": 0, "kind": "", "words?": ""}], "gaps": [[0,0,0]],
   "acked": 0, "violation?": {"rule": "", "why": "", "ops": [0]}
