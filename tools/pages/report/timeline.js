@@ -460,5 +460,5 @@ function drawTimeline() {
   drawIncidents(svg, frame);
   nameKinds(chart, nameless);
   addMoment(chart, svg, frame);
-  offerSaving(chart, svg, 'Timeline', timelineRows, { canvas, legend: [...nameless].map((name) => ({ name, stroke: colour(name) })) });
+  offerSaving(box, svg, 'Timeline', timelineRows, { canvas, legend: [...nameless].map((name) => ({ name, stroke: colour(name) })) });
 }
