@@ -9,9 +9,10 @@ function tailPoints(histogram, octave) {
   const all = total(histogram);
   let above = all;
   // The slowest one stands half a rank below 100 %, which the axis does not have.
-  return histogram.map(([bucket, times]) => ({
+  const points = histogram.map(([bucket, times]) => ({
     xs: [Math.log10(all / Math.max(above -= times, 0.5))], ys: [bucketMs(bucket, octave)],
   }));
+  return [...points.slice(0, 1).map(({ys}) => ({xs: [0], ys})), ...points];
 }
 
 /**

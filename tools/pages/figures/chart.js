@@ -72,7 +72,7 @@ function drawChartAxes(svg, chart, width) {
     el('text', {x: left - 6, y: y(value) + 4, 'text-anchor': 'end'}, svg, figure(value));
   }
   el('line', {x1: left, x2: right, y1: bottom, y2: bottom, stroke: 'var(--line)'}, svg);
-  for (const value of steps(0, last * 1.03, Math.min((right - left) / 60, chart.stands ? last : Infinity))) {
+  for (const value of steps(0, last * 1.03, Math.min((right - left) / 60, chart.stands ? last * 1.03 : Infinity))) {
     const text = chart.categories ? printable(chart.categories[value] ?? '', 10) : String(chart.stands?.(value) ?? figure(value));
     el('text', {x: x(value), y: bottom + 16, 'text-anchor': 'middle'}, svg, text);
   }
