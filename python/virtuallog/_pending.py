@@ -218,7 +218,7 @@ class Pending(Generic[T]):
         waker = _Waker.of_loop.get(loop)
         try:
             # A call is rarely over at once, and a queue that exists reports one that is.
-            if self._outcome is None and (waker or not self._poll(0)):
+            if self._outcome is None and ((waker and self._name not in _ENDED_BY_CANCEL) or not self._poll(0)):
                 self._session.check_thread()
                 yield from (waker or _Waker(loop)).wait(self)
                 self._poll(0)

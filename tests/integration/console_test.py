@@ -203,6 +203,14 @@ class Console(fixture.Cluster):
         self.assertEqual([text for text in CHROMIUM.run(newest) if "plan" not in text], ["swap to raft", "kill node 3"])
         self.assertEqual(CHROMIUM.run("return byId('orders').children.length"), 2)
 
+    def test_the_nodes_are_shown_although_the_metastore_has_no_majority(self) -> None:
+        address = self.open_console()
+        for node in self.nodes[:2]:
+            node.stop(signal.SIGKILL)
+        time.sleep(4)
+        self.visit(address)
+        self.await_page(lambda: "Nodes 1, 2 are unavailable" in self.text("#sentence"))
+
     def test_the_verdict_follows_the_cluster(self) -> None:
         _, address = self.open_bench("--calm", "--time", "600s")
         self.visit(address)

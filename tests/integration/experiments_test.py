@@ -119,6 +119,17 @@ class Experiments(unittest.TestCase):
             self.assertEqual(found, code, said)
             self.assertEqual("the disk of node 2 had acknowledged fsyncs early" in said, code == 4)
 
+    def test_a_replaced_disk_is_no_excuse_for_what_it_has_lost(self):
+        with tempfile.TemporaryDirectory() as folder:
+            Path(folder, "it.vlog").write_text("nodes 5\nlog sequencer, on 1 2 3\n1s disk 1 lies\n1s disk 2 lies\n"
+                                               "2s crash 1 for 100ms\n3s crash 2 for 100ms\n6s end")
+            done = subprocess.run([SIM, "it.vlog", "--seeds", "1", "--shrink", "0"], cwd=folder, capture_output=True, text=True)
+        self.assertIn("is left on 1 of the 2 replicas", done.stdout)
+
+    def test_a_writer_that_is_killed_or_stuck_stalls_no_others(self):
+        for lines in ("write 1 writer, 100 B, 100/s\n101ms kill client 1 for 600ms", "100ms cut client 1"):
+            self.assertEqual(self.play(lines + "\nexpect pause < 100ms")[0], 0, lines)
+
     def test_no_random_schedule_has_a_disk_that_lies(self):
         files = list((COMPARE["EXPERIMENTS"].parents[2] / "src/sim/runner/built_in").glob("*.vlog"))
         self.assertGreater(len(files), 10)
@@ -132,6 +143,8 @@ class Experiments(unittest.TestCase):
             ("zones a 1 2", [], "node 3 is in no zone"),
             ("500ms kill zone a", [], "there is no zone"),
             ("500ms disk zone a slow", [], "there is no zone"),
+            ("500ms disk all stale", [], "one disk at a time"),
+            ("run kv\nread 1 reader\nexpect pause < 1s", [], "write 2 writers"),
             ("500ms cut leader with clients", [], "it.vlog:1"),
             ("clients in a", [], "there is no zone"),
             ("expect read p99 < 1ms", [], "mix 90 % reads"),

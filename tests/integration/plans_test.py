@@ -141,13 +141,20 @@ class Plans(fixture.Cluster):
             variant, = run.file["variants"]
             self.assertEqual(sum(count for _, count in variant["histograms"]["append"]), run.writes["due"])
 
+    def test_a_leader_that_wins_again_is_an_election_and_the_healing_is_no_event(self):
+        for real in (False, True):
+            run = self.play(real, "delay 0ms; log raft, on 1; 1s kill 1 for 200ms; 4s end")
+            self.assertIn(("election", "cluster", "node 1"), run.events)
+        run = self.play(True, "delay 0ms; log sequencer, led by 1; 300ms kill 2; 500ms kill 1; 1s end", code=None)
+        self.assertEqual([each[0] for each in run.events], ["fault", "fault"])
+
     def test_a_result_names_no_fault_that_was_left_out(self):
-        self.play(True, "cpu 1ms; 0s disk 3 slow; 500ms end", "--csv", "a.csv")
+        self.play(True, "cpu 1ms; 0s disk 3 slow; 0s kill 2; 150ms kill 2; 1s end", "--csv", "a.csv")
         row, = csv.DictReader(self.read("a.csv").splitlines())
-        self.assertEqual((row.pop("left_out"), row["faults"]), ("cpu; 0s disk 3 slow", "0"))
+        self.assertEqual((row.pop("left_out"), row["faults"]), ("cpu; 0s disk 3 slow; kill 2", "1"))
         self.assertNotRegex(row["scenario_text"], "disk|cpu")
         for line in ("0s disk 3 slow by $x", "disks $x"):
-            pathlib.Path(self.path("a.vlog")).write_text(f"each kind raft paxos\neach x 5ms 50ms\nlog $kind\n{line}\n200ms end")
+            pathlib.Path(self.path("a.vlog")).write_text(f"each kind raft paxos\neach x 5ms 50ms\nlog $kind\n{line}\n1s end")
             self.assertIn("would run alike", self.vlog("bench", "--plan", "a.vlog", code=2))
         self.vlog("bench", "--plan", "a.vlog", "--set", "x=5ms")
 

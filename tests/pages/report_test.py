@@ -146,6 +146,8 @@ class Truth(Page):
                          ["raft led by node 2", "raft", "raft led by node 3"])
         self.assertEqual(self.texts("#timeline .incident"), ["election in raft segment 1; node 3 leads"])
         self.assertIn("clusternode 3", self.text("#events-table"))
+        self.open(make_run([swap("paxos", "raft", 1000, 15), {**kill, "kind": "pause"}, {"kind": "resume", "node": 2, "at_ms": 4030}]))
+        self.assertIn("raft led by node 2", CHROMIUM.run("return momentText(5000)"))
 
     def test_the_headline_counts_swaps_without_load_too(self) -> None:
         self.open(make_run([swap("paxos", "raft", 1000 * i, pause) for i, pause in enumerate((15, None, None), 1)]))

@@ -111,7 +111,7 @@ struct Writes {
     meter.Note(Operation::kAppend, {At(due), At(ended), outcome});
   }
   void Append(double due, double ended) {
-    meter.NoteSent(At(due));
+    meter.NoteSent(At(due), 0);
     End(due, ended);
   }
   double Stall() {
@@ -131,20 +131,20 @@ TEST_CASE("Pause: a write stall begins when the oldest unacknowledged append was
     CHECK(writes.Stall() == Approx(3));
   }
   SECTION("the first append to be answered need not be the oldest") {
-    writes.meter.NoteSent(At(200));
+    writes.meter.NoteSent(At(200), 1);
     writes.Append(290, 300);
     writes.End(200, 340);
     CHECK(writes.Stall() == Approx(100));
   }
   SECTION("an append that stays open keeps the others' idle time a stall") {
-    writes.meter.NoteSent(At(200));
+    writes.meter.NoteSent(At(200), 1);
     writes.Append(201, 202);
     writes.Append(400, 402);
     writes.End(200, 403);
     CHECK(writes.Stall() == Approx(200));
   }
   SECTION("a failed append waits until the next acknowledgement") {
-    writes.meter.NoteSent(At(200));
+    writes.meter.NoteSent(At(200), 1);
     writes.End(200, 201, Sample::Outcome::kFailed);
     writes.Append(300, 301);
     writes.Append(800, 801);
@@ -155,8 +155,22 @@ TEST_CASE("Pause: a write stall begins when the oldest unacknowledged append was
     writes.Append(900, 950);
     CHECK(writes.Stall() == Approx(800));
   }
+  SECTION("a killed writer waits no more") {
+    writes.meter.NoteSent(At(200), 1);
+    writes.End(200, 210, Sample::Outcome::kAbandoned);
+    writes.meter.NoteWriterGone(At(210));
+    writes.Append(800, 801);
+    CHECK(writes.Stall() == Approx(10));
+  }
+  SECTION("one stuck writer does not make the time after the others' load a stall") {
+    writes.meter.NoteSent(At(950), 1);
+    writes.Append(970, 971);
+    writes.meter.NoteServed(0);
+    writes.End(950, 5000);
+    CHECK(writes.Stall() == Approx(29));
+  }
   SECTION("the run ends while an append waits") {
-    writes.meter.NoteSent(At(700));
+    writes.meter.NoteSent(At(700), 1);
     CHECK(writes.Stall() == Approx(300));
   }
 }

@@ -79,7 +79,10 @@ std::vector<std::pair<CsvColumn, std::string>> CsvCells(const ComparedFile& file
   add(CsvGroup::kOrigin, "run_mode", variant.mode);
   for (const auto& [key, count] : run.figures.totals.Values())
     add(CsvGroup::kOrigin, key, std::to_string(count));
-  add(CsvGroup::kOrigin, "left_out", CsvText(absl::StrJoin(variant.left_out, "; ")));
+  std::vector<std::string> left_out = variant.left_out;
+  left_out.insert(left_out.end(), run.figures.never_applied.begin(),
+                  run.figures.never_applied.end());
+  add(CsvGroup::kOrigin, "left_out", CsvText(absl::StrJoin(left_out, "; ")));
   return cells;
 }
 

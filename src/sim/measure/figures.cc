@@ -18,7 +18,8 @@ void ForEachField(Io& io, T& value) {
   using Type = std::remove_const_t<T>;
   if constexpr (std::is_same_v<Type, Figures>) {
     fields(value.operations, value.marks, value.hosts, value.traffic, value.generator_late,
-           value.events, value.failed_event, value.replication, value.happened, value.totals);
+           value.events, value.failed_event, value.replication, value.happened, value.totals,
+           value.never_applied);
   } else if constexpr (std::is_same_v<Type, OperationFigures>) {
     fields(value.operation, value.all, value.stall, value.saturated, value.phases, value.kinds,
            value.timeline, value.histogram);

@@ -126,7 +126,8 @@ struct Figures {
   Traffic traffic;
   Duration generator_late{0};  // at p99, on a real machine
   EventCounts events;
-  std::string failed_event;  // one of them, with the reason
+  std::string failed_event;                // one of them, with the reason
+  std::vector<std::string> never_applied;  // the events of lines of which no occurrence succeeded
   Replication replication;
 
   const OperationFigures& writes() const { return operations.front(); }

@@ -221,7 +221,7 @@ void Load::Send(Client* client, Instant due, Instant now) {
     spawning_ = false;
     return;
   }
-  if (meter_ != nullptr) meter_->NoteSent(due);
+  if (meter_ != nullptr) meter_->NoteSent(due, client->index);
   MakeRecord(call);
   call.bytes = client->record.size();
   if (options_.readers > 0) options_.deliveries->Expect(HeadOf(call), due, options_.readers);
@@ -283,6 +283,9 @@ void Load::Note(const Call& call, Sample::Outcome outcome, Instant now, Lsn at) 
     meter_->NoteBacklog(operation, meter_->times().end - call.due);
   if (!call.read) meter_->NoteEnded();
   meter_->Note(operation, {call.due, now, outcome, 1, call.bytes, call.sent, at});
+  if (!call.read && outcome == Sample::Outcome::kAnswered &&
+      call.client->open == call.client->open_reads)
+    meter_->NoteServed(call.client->index);
   if (!call.read && options_.readers > 0 && outcome == Sample::Outcome::kFailed)
     options_.deliveries->Drop(HeadOf(call), outcome, now);
 }

@@ -46,13 +46,24 @@ void Meter::Close(Instant now) {
 
 void Meter::Finish(Instant now) {
   for (Series& series : series_)
-    series.FinishStalls(now, &series == &SeriesOf(writes_) ? WaitingSince() : Instant(), times_);
+    series.FinishStalls(now, &series == &SeriesOf(writes_) ? StartOfStall(now) : Instant(), times_);
 }
 
-Instant Meter::WaitingSince() const {
-  const Instant since = waiting_since_.value_or(Instant());
-  return since > last_ack_ && opening_ && state_ != State::kClosed ? std::min(since, opening_())
-                                                                   : since;
+Instant Meter::StartOfStall(Instant now) {
+  Instant since = waiting_since_.value_or(Instant());
+  if (since > last_ack_ && opening_ && state_ != State::kClosed)
+    since = std::min(since, opening_());
+  // The log has served one writer past the stuck writes of another. If that one's load has ended
+  // with the run, the silence afterwards says nothing about the log.
+  if (now <= times_.end || !served_writer_ || !waiting_since_ || since >= last_ack_due_)
+    return since;
+  SeriesOf(writes_).EndStall(times_.end, since, times_);
+  return now;
+}
+
+void Meter::NoteWriterGone(Instant now) {
+  if (!running() || !waiting_since_ || in_flight_ > 0 || failed_) return;
+  SeriesOf(writes_).EndStall(now, *std::exchange(waiting_since_, Instant::Max()), times_);
 }
 
 void Meter::Note(Operation operation, const Sample& sample) {
@@ -62,14 +73,19 @@ void Meter::Note(Operation operation, const Sample& sample) {
   if (counts && sample.due >= times_.start) series.Add(sample, times_, in_grace());
   const bool writes = operation == writes_;
   if (writes && waiting_since_) waiting_since_ = std::min(*waiting_since_, sample.due);
+  failed_ = failed_ || (writes && sample.outcome == Sample::Outcome::kFailed);
   if (sample.outcome != Sample::Outcome::kAnswered) return;
-  const Instant since = writes ? WaitingSince() : Instant();
+  const Instant since = writes ? StartOfStall(sample.ended) : Instant();
   series.NoteAnswer(sample.sent, sample.ended, since, times_);
   if (writes) NoteAck(sample, since);
 }
 
 void Meter::NoteAck(const Sample& sample, Instant since) {
+  const Instant idle_until = since > last_ack_ ? since : Instant();
   const Instant now = last_ack_ = sample.ended;
+  last_ack_due_ = sample.due;
+  served_writer_.reset();
+  failed_ = false;
   if (waiting_since_) waiting_since_ = in_flight_ > 0 ? now : Instant::Max();
   ++acked_;
   acked_end_ = std::max(acked_end_, sample.lsn + 1);
@@ -81,7 +97,10 @@ void Meter::NoteAck(const Sample& sample, Instant since) {
   auto holder =
       std::find_if(segments_.rbegin(), segments_.rend(),
                    [&sample](const MeteredSegment& each) { return each.base <= sample.lsn; });
-  if (holder != segments_.rend() && !holder->first_ack) holder->first_ack = now;
+  if (holder != segments_.rend() && !holder->first_ack) {
+    holder->first_ack = now;
+    holder->idle_until = idle_until;
+  }
   std::erase_if(unsettled_, [this, now](size_t event) {
     if (pauses().settled(event)) samples_.Settle(event, now);
     return pauses().settled(event);

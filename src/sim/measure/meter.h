@@ -25,6 +25,7 @@ struct MeteredSegment {
   std::string kind;
   Instant from;
   std::optional<Instant> first_ack = {};
+  Instant idle_until = {};  // the writers had nothing to write just before that
 };
 
 // Call Start(), End(), Close() and Finish() in this order. Between End() and Close(), the
@@ -66,11 +67,16 @@ class Meter {
   // One that has failed or was abandoned counts until the next acknowledgement. REQUIRES: the
   // writers call NoteSent() for each write, and NoteEnded() before its Note().
   void ExcludeIdleTime() { waiting_since_ = Instant::Max(); }
-  void NoteSent(Instant due) {
+  void NoteSent(Instant due, uint32_t writer) {
     ++in_flight_;
+    if (served_writer_ == writer) served_writer_.reset();
     if (waiting_since_) waiting_since_ = std::min(*waiting_since_, due);
   }
   void NoteEnded(uint64_t count = 1) { in_flight_ -= count; }
+  // The last Note() has acknowledged all that this writer waited for.
+  void NoteServed(uint32_t writer) { served_writer_ = writer; }
+  // A writer of an open loop has died, so nobody waits for its writes any more.
+  void NoteWriterGone(Instant now);
   // `first_due` returns when the first write was due that a writer cannot send yet.
   void WatchOpening(std::function<Instant()> first_due) { opening_ = std::move(first_due); }
   void NoteBacklog(Operation operation, Duration age) { SeriesOf(operation).NoteBacklog(age); }
@@ -113,7 +119,8 @@ class Meter {
 
   Series& SeriesOf(Operation operation) { return series_.at(static_cast<size_t>(operation)); }
   void NoteAck(const Sample& sample, Instant since);
-  [[nodiscard]] Instant WaitingSince() const;
+  // When the stall began that ends `now`, or `now` if it was over before.
+  Instant StartOfStall(Instant now);
 
   State state_ = State::kNew;
   Operation writes_ = Operation::kAppend;
@@ -126,6 +133,9 @@ class Meter {
   uint64_t in_flight_ = 0;
   std::optional<Instant> waiting_since_;  // none: idle time counts; Max(): nobody waits
   std::function<Instant()> opening_;
+  bool failed_ = false;  // a write, since the last acknowledgement
+  Instant last_ack_due_;
+  std::optional<uint32_t> served_writer_;  // it got that acknowledgement, and has no write open
   Lsn acked_end_;
   AckSeries acks_;
   Latencies recent_;

@@ -110,9 +110,13 @@ void Series::NoteAnswer(Instant sent, Instant now, Instant since, const RunTimes
   if (pauses_.last_ack() < times.end) pauses_.NoteAck(sent, now, NoteStall(now, since, times));
 }
 
+void Series::EndStall(Instant now, Instant since, const RunTimes& times) {
+  if (pauses_.last_ack() < times.end) pauses_.Finish(now, NoteStall(now, since, times));
+}
+
 void Series::FinishStalls(Instant now, Instant since, const RunTimes& times) {
   if (!timeline_.empty()) TickAt(times.end - times.start);
-  if (pauses_.last_ack() < times.end) pauses_.Finish(now, NoteStall(now, since, times));
+  EndStall(now, since, times);
 }
 
 // A long distance makes operations old without a growing backlog, and a brief delay at the end

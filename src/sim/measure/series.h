@@ -76,6 +76,7 @@ class Series {
   // For stalls. None begins before `since`, and the one that spans the end of the run lasts until
   // the next answer.
   void NoteAnswer(Instant sent, Instant now, Instant since, const RunTimes& times);
+  void EndStall(Instant now, Instant since, const RunTimes& times);
   void FinishStalls(Instant now, Instant since, const RunTimes& times);
   // An operation that does not hold back the load was this old at the end.
   void NoteBacklog(Duration age) { backlog_age_ = std::max(backlog_age_, age); }

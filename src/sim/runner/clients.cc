@@ -155,6 +155,8 @@ bool Clients::Kill(uint32_t number) {
   client.old_work.clear();
   client.run.reset();
   client.client.reset();
+  if (number <= scenario_.write.writers && schedule_.open_loop())
+    seen_.meter().NoteWriterGone(world_.now());
   seen_.OnGone(HostOf(scenario_, number));
   return true;
 }

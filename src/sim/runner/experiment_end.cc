@@ -43,6 +43,8 @@ void Experiment::CountEvents() {
     if (run.begun != Instant::Max() && run.call != nullptr) ++events_.failed;
   }
   for (size_t i = 0; i < times_.size(); ++i) {
+    if (times_[i] == 0)
+      report_.figures.never_applied.push_back(scenario::Print(scenario_.events[i].event));
     if (times_[i] > 0 || !std::holds_alternative<scenario::WhenReaches>(scenario_.events[i].when))
       continue;
     ++events_.due;

@@ -21,7 +21,8 @@ Status Faults::Break(const Disk& disk, Lasts lasts) {
   if (copies_.busy()) return NotNow("another stale or cloned disk is being tested");
   if (disk.state == Disk::State::kHangs && !hung_.insert(node).second)
     return NotNow("the disk is already hung");
-  if (disk.state == Disk::State::kLies && lies_.contains(node))
+  if (disk.state == Disk::State::kLies && lies_.contains(node) &&
+      lies_.at(node).disk == nodes_.FormattedDisk(node))
     return NotNow("the disk lies already");
   bad_disks_.insert(node);
   env::SimDiskImage& image = nodes_.image(node);
@@ -46,7 +47,9 @@ Status Faults::Break(const Disk& disk, Lasts lasts) {
       break;
     case Disk::State::kLies:
       lies_[node] = {nodes_.FormattedDisk(node), image.Copy()};
-      undo = [this, node] { lies_.erase(node); };
+      undo = [this, node, id = lies_[node].disk] {
+        if (lies_.contains(node) && lies_.at(node).disk == id) lies_.erase(node);
+      };
       break;
     case Disk::State::kStale:
     case Disk::State::kCloned:

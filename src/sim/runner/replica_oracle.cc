@@ -57,8 +57,10 @@ server::Node* ReplicaOracle::Running(uint64_t node) const {
 
 bool ReplicaOracle::IsExcused(const loglets::NodeLife& replica) const {
   const uint64_t node = replica.node.value();
-  const bool lied = after_lies_ && std::ranges::count(faults_.lost_caches(), node) > 0;
-  return !members_.contains(node) || (lost_votes_.Include(replica.node) && !lied) ||
+  // An empty disk may have replaced it since, which holds only what was repaired.
+  if (after_lies_ && members_.contains(node) && std::ranges::count(faults_.lost_caches(), node) > 0)
+    return faults_.RunsOnACopy(node);
+  return !members_.contains(node) || lost_votes_.Include(replica.node) ||
          faults_.RunsOnACopy(node) ||
          (replica.disk != DiskId() && replica.disk != nodes_.FormattedDisk(node));
 }

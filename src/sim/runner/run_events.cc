@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "sim/scenario/parse.h"
+#include "virtuallog/log_options.h"
 
 namespace vlog::testing {
 namespace {
@@ -75,7 +76,8 @@ class EventLister {
   void AddOtherSegments() {
     for (const auto& [index, each] : seen_.segments()) {
       const virtuallog::Proposal& made = each.segment.made;
-      if (planned_.contains(index) || each.segment.is_marker()) continue;
+      const bool recreated = made.reason == virtuallog::Origin().reason;
+      if (planned_.contains(index) || each.segment.is_marker() || recreated) continue;
       const bool failover = made.fail_overs > 0;
       Add(each.from, {.type = failover ? RunEvent::Type::kFailover : RunEvent::Type::kSwap,
                       .source = SourceOfSegment(made),

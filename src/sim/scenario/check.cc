@@ -87,7 +87,11 @@ struct NamesChecker {
   }
   Status operator()(const Trim&) const { return NeedsWriters(scenario); }
   Status operator()(const Disk& e) const {
-    return e.who ? Check(*e.who) : CheckNode(scenario, e.node);
+    if (!e.who) return CheckNode(scenario, e.node);
+    const bool several = e.who->role == Process::Role::kAll || e.who->role == Process::Role::kZone;
+    if (several && (e.state == Disk::State::kStale || e.state == Disk::State::kCloned))
+      return Refused("only one disk at a time can be stale or cloned; name a node");
+    return Check(*e.who);
   }
   Status operator()(const Restart& e) const {
     if (e.version > scenario.service.newest_version)
@@ -168,7 +172,11 @@ Status Unknown(const std::string& what, const std::string& name, std::vector<std
 struct ExpectationChecker {
   const Scenario& scenario;
 
-  Status operator()(const PauseBelow& e) const { return Check(e.scope); }
+  Status operator()(const PauseBelow& e) const {
+    if (!e.scope.operation && scenario.write.writers == 0 && scenario.readers > 0)
+      return Refused("this expectation needs a line such as 'write 2 writers'");
+    return Check(e.scope);
+  }
   Status operator()(const RateAtLeast& e) const { return Check(e.scope); }
   Status operator()(const GoodputAtLeast& e) const {
     Status possible = NeedsWriters(scenario);

@@ -64,7 +64,7 @@ function shortCount(value) {
  * @returns {string}
  */
 function printable(text, most = Infinity) {
-  const shown = text.replace(/[\u0000-\u001f\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff]/g,
+  const shown = text.replace(/[\u0000-\u001f\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufffe\uffff]/g,
     '\ufffd');
   const letters = Array.from(shown);
   return letters.length > most ? `${letters.slice(0, most - 1).join('')}…` : shown;

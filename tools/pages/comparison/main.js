@@ -124,7 +124,7 @@ function drawComparison() {
     html('p', {class: 'soft'}, section, 'Each dot is one run, and the bar marks the median. A red dot is a run that failed.');
     const plotted = PLOTTED.filter(([key]) => variants.every(({runs}) => runs.every((run) => key in run)));
     addFigures(html('div', {class: 'plots'}, section), plotted.map((each) => each[1]))
-      .forEach((node, i) => drawSeeds(node, variants, plotted[i][0]));
+      .forEach((node, i) => drawSeeds(node, variants, plotted[i]));
     if (variants[0].runs[0].hosts.length > 0) addHosts(section, variants);
     addTable(section, variants);
     addScenarios(section, variants);

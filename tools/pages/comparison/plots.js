@@ -36,9 +36,9 @@ function drawAxis(svg, values, {left, right, bottom, log}) {
  * One row for each variant, with a dot for each seed.
  * @param {HTMLElement} parent
  * @param {Variant[]} variants each with runs
- * @param {string} key of the figure
+ * @param {string[]} plotted the key and the caption of the figure
  */
-function drawSeeds(parent, variants, key) {
+function drawSeeds(parent, variants, [key, caption]) {
   const width = parent.clientWidth;
   const letters = Math.min(Math.max(...variants.map(({name}) => name.length)), Math.floor(width / 17));
   const frame = {left: 7 * letters + 14, right: width - 60, bottom: variants.length * ROW + 4, log: true};
@@ -56,7 +56,7 @@ function drawSeeds(parent, variants, key) {
     el('line', {x1: x(middle), x2: x(middle), y1: y - 9, y2: y + 9, stroke: 'var(--ink)', 'stroke-width': 1.5}, svg);
     el('text', {x: width, y: y + 4, 'text-anchor': 'end', class: 'strong'}, svg, figure(middle));
   });
-  offerSaving(parent, svg, key, () => [['variant', 'seed', 'ok', key],
+  offerSaving(parent, svg, caption, () => [['variant', 'seed', 'ok', key],
     ...variants.flatMap(({name, runs}) => runs.map((run) => [name, run.seed, run.ok, run[key]]))]);
 }
 

@@ -41,9 +41,10 @@ function chainBoxes(width, tail) {
 /** @param {number} tail */
 function drawChain(tail) {
   const place = byId('chain');
+  // A measurement of the emptied page would shorten it, and scroll it back.
+  const width = place.clientWidth;
   place.replaceChildren();
   if (chain.length === 0) return;
-  const width = place.clientWidth;
   const label = `Chain: ${counted(chain.length, 'segment')}, the active segment uses ${chain[chain.length - 1][2]}`;
   const svg = el('svg', { width, height: chainHigh + 26, role: 'img', 'aria-label': label }, place);
   let free = 0;
@@ -74,8 +75,8 @@ let span = spans[0];
 /** @param {number} now */
 function drawFlow(now) {
   const place = byId('flow');
-  place.replaceChildren();
   const width = place.clientWidth;
+  place.replaceChildren();
   const svg = el('svg', { width, height: flowHigh + 18, role: 'img', 'aria-label': 'Records per second' }, place);
   const end = samples.length > 0 ? samples[samples.length - 1][0] : now;
   const step = span * 1000 / bars;

@@ -26,13 +26,16 @@ function csvText(rows) {
  * @param {SVGElement} svg
  * @param {string} title
  * @param {Beside} beside
- * @returns {string} a file that looks the same without the page's style sheet
+ * @returns {string} a file with the light colours and its title, which needs no style sheet
  */
 function svgText(svg, title, {legend = [], canvas}) {
   const box = /** @type {SVGSVGElement} */ (svg).viewBox.baseVal;
   const [width, bottom] = box.width > 0 ? [box.width, box.height] : [svg.clientWidth, svg.clientHeight];
   const height = bottom + 18 * legend.length;
+  const top = 24;
+  document.documentElement.classList.add('light');
   const added = el('g', {}, svg);
+  el('text', {x: 4, y: -8, class: 'strong'}, added, title);
   legend.forEach(({name, stroke, dashed}, i) => {
     const y = bottom + 8 + 18 * i;
     el('path', {d: `M8 ${y}h22`, stroke, 'stroke-width': 2, 'stroke-dasharray': dashed ? '4 3' : 'none'}, added);
@@ -49,9 +52,10 @@ function svgText(svg, title, {legend = [], canvas}) {
   });
   added.remove();
   if (canvas) copy.prepend(el('image', {width, height: bottom, href: canvas.toDataURL()}));
-  copy.prepend(el('title', {}, null, title), el('rect', {width, height, fill: computedColour('--page')}));
+  copy.prepend(el('title', {}, null, title), el('rect', {y: -top, width, height: height + top, fill: computedColour('--page')}));
+  document.documentElement.classList.remove('light');
   copy.removeAttribute('aria-label');
-  return new XMLSerializer().serializeToString(finish(copy, {width, height, viewBox: `0 0 ${width} ${height}`}, null, null));
+  return new XMLSerializer().serializeToString(finish(copy, {width, height: height + top, viewBox: `0 ${-top} ${width} ${height + top}`}, null, null));
 }
 
 /**
@@ -71,7 +75,7 @@ function offerSaving(parent, svg, name, rows, beside = {}) {
     html('button', {'aria-label': `Save ${title} as ${format}`}, place, `Save ${format}`).onclick = (event) => {
       if (event.detail > 1) return;
       const href = URL.createObjectURL(new Blob([text()], {type}));
-      html('a', {href, download: `${title.replace(/[^\p{L}\p{N}]+/gu, '-')}.${format}`.toLowerCase()}).click();
+      html('a', {href, download: `${title.match(/[\p{L}\p{N}]+/gu)?.join('-') ?? 'chart'}.${format}`.toLowerCase()}).click();
       URL.revokeObjectURL(href);
     };
   }

@@ -150,6 +150,7 @@ const endings = ['return', 'resume', 'heal', 'undrain'];
 /** Those that failed never happened; the table has them. */
 const faults = run.events.filter((event) => event.kind !== 'swap' && !endings.includes(event.kind)
   && event.error === undefined && !event.observed);
+const worstFaults = [...faults].sort((a, b) => (b.gap_ms ?? 0) - (a.gap_ms ?? 0));
 /** What the cluster did by itself, except swaps. */
 const incidents = run.events.filter((event) => event.observed && (event.failover === true || ['election', 'exit'].includes(event.kind)));
 const octave = run.buckets_per_octave ?? 8;
@@ -207,11 +208,14 @@ function findTenures() {
   return (run.segments ?? []).flatMap((segment) => {
     /** @type {Tenure[]} */
     const parts = [{ segment, from_ms: segment.from_ms, to_ms: segment.to_ms, leader: segment.leader }];
+    /** @type {number | undefined} a frozen leader, which leads on if nobody has replaced it */
+    let frozen;
     for (; next < changes.length && changes[next].at_ms < segment.to_ms; ++next) {
       const { kind, node, at_ms } = changes[next];
       const last = parts[parts.length - 1];
       const ends = node === last.leader && ['kill', 'pause', 'restart', 'wipe', 'exit'].includes(kind);
-      if (at_ms < segment.from_ms || !(ends || kind === 'election')) continue;
+      if (at_ms < segment.from_ms || !(ends || kind === 'election' || (kind === 'resume' && node === frozen))) continue;
+      frozen = kind === 'pause' ? node : undefined;
       last.to_ms = at_ms;
       parts.push({ segment, from_ms: at_ms, to_ms: segment.to_ms, leader: ends ? undefined : node });
     }

@@ -47,7 +47,7 @@ function eventSentence() {
   if (swaps.length > 0 && failedSwaps.length === swaps.length) {
     return swaps.length === 1 ? 'The swap failed.' : `All ${count(swaps.length)} swaps failed.`;
   }
-  const fault = faults.find((event) => typeof event.gap_ms === 'number');
+  const fault = worstFaults.find((event) => typeof event.gap_ms === 'number');
   if (fault) return `${capital(faultText(fault))}: write stall ${ms(fault.gap_ms)}.`;
   return '';
 }
@@ -131,8 +131,7 @@ function writeVerdict() {
   if (verdict.unknown) place.append(`The outcome of ${counted(verdict.unknown, 'append')} is unknown. `);
   const elections = incidents.filter(({ kind }) => kind === 'election');
   if (elections.length > 0) place.append(`${counted(elections.length, 'election')} changed the leader. `);
-  const worst = faults.filter((fault) => typeof fault.gap_ms === 'number')
-    .sort((a, b) => (b.gap_ms ?? 0) - (a.gap_ms ?? 0))[0];
+  const worst = worstFaults.find((fault) => typeof fault.gap_ms === 'number');
   if (worst) place.append(`${capital(faultText(worst))} stalled writes for ${ms(worst.gap_ms)}.`);
 }
 

@@ -338,8 +338,9 @@ function swapText(swap) {
  * @param {Frame} frame
  */
 function drawFaults(svg, frame) {
-  let free = -Infinity;
-  for (const fault of faults) {
+  /** @type {[from: number, to: number][]} where labels would touch, the worst fault keeps its own */
+  const taken = [];
+  for (const fault of worstFaults) {
     const begin = frame.x(fault.at_ms);
     const group = el('g', {}, svg);
     el('rect', { x: begin, y: 2, width: Math.max(frame.x(faultEnd(fault)) - begin, 2), height: 5,
@@ -352,8 +353,8 @@ function drawFaults(svg, frame) {
     const room = text.length * 6.8 + 8;
     const before = begin + room > frame.width;
     const from = before ? begin - room : begin;
-    if (from < free) continue;
-    free = from + room;
+    if (taken.some(([begins, ends]) => from < ends && begins < from + room)) continue;
+    taken.push([from, from + room]);
     el('text', { x: begin + (before ? -5 : 5), y: 20, 'text-anchor': before ? 'end' : 'start',
       class: 'bad', style: 'font-weight:600' }, group, text);
   }
@@ -378,7 +379,8 @@ function drawIncidents(svg, frame) {
 function timelineRows() {
   const tick = (hasLatency && run.latency_tick_ms) || run.tick_ms;
   const { rates, piece } = flowOf(Math.ceil(run.duration_ms / tick));
-  const events = run.events.map((event) => ({ at: Math.floor(event.at_ms / piece), text: happeningText({ what: event.kind, ...event }) }));
+  const events = run.events.filter((event) => event.error === undefined || event.observed).map((event) => ({
+    at: Math.floor(event.at_ms / piece), text: happeningText({ ...event, what: event.observed ? event.what : faultText(event) }) }));
   return [['ms', 'acks_per_s', 'p50_ms', 'p99_ms', 'protocol', 'leader', 'events'], ...rates.map((acks, i) => {
     const rows = (hasLatency && run.latency?.[Math.floor((i + 0.5) * piece / tick)]) || [];
     const tenure = tenureAt(i * piece);

@@ -56,7 +56,8 @@ Status Check(const Arguments& arguments, bool own_nodes) {
     return Bad(absl::StrCat("--size must be ", RecordHead::kBytes,
                             " B to 1MiB: each record begins with a unique ID"));
   }
-  if (setup.time < kLeastTime || setup.time > kMostTime) return Bad("--time must be 1s to 24h");
+  if (setup.time < kLeastTime || setup.time > kMostTime)
+    return Bad(setup.planned ? "the 'end' must be 1s to 24h" : "--time must be 1s to 24h");
   if (setup.rate > kMostRate) return Bad("--rate must be at most 10M");
   if (setup.tails > kMostRate / 1000) return Bad("--tails must be at most 10k");
   if (setup.rate == 0 && (setup.outstanding < 1 || setup.outstanding > kMostOutstanding)) {

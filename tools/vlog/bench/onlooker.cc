@@ -30,7 +30,7 @@ void Onlooker::LookAtChain() {
   for (; next != all.end(); ++next) {
     const virtuallog::Proposal& made = next->made;
     if (!segments_.empty()) segments_.back().end = next->base;
-    if (!segments_.empty() && !made.reason.starts_with(means_.reason)) {
+    if (!segments_.empty() && !healing_ && !made.reason.starts_with(means_.reason)) {
       Note("segment", NodeId(),
            absl::StrCat("unplanned segment ", next->index.value(), " on ", made.kind,
                         made.reason.empty() ? "" : ": ", made.reason));
@@ -67,22 +67,25 @@ trace::RunEvent::Source Onlooker::SourceOf(const virtuallog::Proposal& made) con
 Task<void> Onlooker::LookAtLeader(async::TaskGroup& calls) {
   async::Scheduler& scheduler = log_.env().scheduler();
   LookAtChain();
-  if (scheduler.Now() < leader_seen_until_ && director_.Answers(leader_)) co_return;
+  if (healing_ || (scheduler.Now() < leader_seen_until_ && director_.Answers(leader_))) co_return;
   const virtuallog::Segment last = log_.known_chain()->last();
   const SegmentFacts facts = FactsOf(log_, last);
   leader_seen_until_ = Instant::Max();
   if (!facts.elects || facts.leader == NodeId()) co_return;
   const Answers answers = [this](NodeId node) { return director_.Answers(node); };
   const LogletId id{log_.name(), last.index, last.made.id};
-  const std::vector<NodeId> leaders =
-      co_await LeadersOf(*means_.cluster, id, facts.replicas, answers, calls);
+  const Claims claims = co_await LeadersOf(*means_.cluster, id, facts.replicas, answers, calls);
   LookAtChain();
   leader_seen_until_ = Instant();
-  if (leaders.size() != 1 || segments_.back().index != last.index) co_return;
+  if (segments_.back().index != last.index) co_return;
+  if (claims.answered.contains(leader_) && std::ranges::count(claims.leaders, leader_) == 0)
+    leader_life_ = Incarnation();
+  if (claims.leaders.size() != 1) co_return;
   leader_seen_until_ = scheduler.Now() + kLeaderCheck;
-  const NodeId before = std::exchange(leader_, leaders.front());
+  const NodeId before = std::exchange(leader_, claims.leaders.front());
+  const Incarnation life = std::exchange(leader_life_, claims.answered.at(leader_));
   if (before == NodeId()) segments_.back().leader = leader_;
-  if (before == NodeId() || before == leader_) co_return;
+  if (before == NodeId() || (before == leader_ && life == leader_life_)) co_return;
   Note("election", leader_,
        absl::StrCat("election in ", last.made.kind, " segment ", last.index.value()));
   events_.back().leader = trace::LeaderName(leader_);

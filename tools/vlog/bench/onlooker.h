@@ -26,6 +26,8 @@ class Onlooker {
   // Call it after each tick. If the last segment elects its leader, it asks the replicas who that
   // is: four times a second, and each time while none is known.
   Task<void> LookAtLeader(async::TaskGroup& calls);
+  // The run ends its faults now, so later segments and elections are none of its events.
+  void BeginHealing() { healing_ = true; }
 
   // All that it has seen, including those that the chain has dropped since.
   [[nodiscard]] const std::vector<ChainSegment>& segments() const { return segments_; }
@@ -49,6 +51,8 @@ class Onlooker {
   std::vector<std::pair<size_t, Lsn>> unmeasured_;
   NodeId leader_;              // of the last segment, as it was last observed
   Instant leader_seen_until_;  // when it has to be asked again
+  Incarnation leader_life_;    // in which it leads; 0: it has been seen not to
+  bool healing_ = false;
   std::map<NodeId, int> exits_;
   std::set<std::pair<NodeId, bool>> logged_;  // a node, and whether it was an error or a stall
 };

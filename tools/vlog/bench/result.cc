@@ -87,6 +87,7 @@ void TakeEvents(std::vector<DoneEvent> events, Result* result) {
   for (const auto& [line, event] : lines) {
     if (!event->status.ok()) result->never_succeeded.push_back(scenario::Print(*event->asked));
   }
+  result->figures.never_applied = result->never_succeeded;
 }
 
 bool RateReached(const Result& result) {
@@ -105,7 +106,9 @@ std::optional<Pause> PauseOf(const Result& result, const DoneEvent& event) {
 std::optional<Duration> FirstAppend(const Result& result, const DoneEvent& swap) {
   for (const measure::MeteredSegment& segment : result.meter.segments()) {
     bool first = segment.index == swap.segment && segment.first_ack;
-    if (first) return std::max(*segment.first_ack - swap.times.written, Duration(0));
+    if (first)
+      return std::max(*segment.first_ack - std::max(swap.times.written, segment.idle_until),
+                      Duration(0));
   }
   return std::nullopt;
 }

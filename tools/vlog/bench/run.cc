@@ -86,6 +86,7 @@ void BenchRun::Stop() {
 }
 
 Task<void> BenchRun::Run(std::vector<Action> actions) {
+  co_await onlooker_.LookAtLeader(looking_);
   Instant start = scheduler_.Now();
   Instant end = start + result_->setup.time;
   load_.Start(start, end);
@@ -106,6 +107,8 @@ Task<void> BenchRun::Run(std::vector<Action> actions) {
   director_.Stop();
   co_await acting_.Join();
   co_await load_.Drain();
+  onlooker_.Look();
+  onlooker_.BeginHealing();
   // Without a majority nothing that is under way would ever end.
   co_await director_.Finish();
   co_await load_.Finish();

@@ -20,8 +20,7 @@ constexpr Duration kLastAnswers = std::chrono::milliseconds(20);
 struct LeaderRound {
   explicit LeaderRound(async::Scheduler& scheduler) : changed(scheduler) {}
   size_t open = 0;
-  size_t answered = 0;
-  std::vector<NodeId> leaders;
+  Claims claims;
   async::Event changed;
 };
 
@@ -31,17 +30,17 @@ Task<void> AskWhetherItLeads(Task<StatusOr<server::NodeStatus>> call, NodeId nod
   --round->open;
   round->changed.NotifyAll();
   if (!status.ok()) co_return;
-  ++round->answered;
+  round->claims.answered[node] = status->identity.incarnation;
   for (const server::LogletStatus& hosted : status->loglets) {
-    if (hosted.loglet.id == id && hosted.loglet.role == "leader") round->leaders.push_back(node);
+    if (hosted.loglet.id == id && hosted.loglet.role == "leader")
+      round->claims.leaders.push_back(node);
   }
 }
 
 }  // namespace
 
-Task<std::vector<NodeId>> LeadersOf(client::Cluster& cluster, LogletId id,
-                                    std::vector<NodeId> replicas, Answers answers,
-                                    async::TaskGroup& calls) {
+Task<Claims> LeadersOf(client::Cluster& cluster, LogletId id, std::vector<NodeId> replicas,
+                       Answers answers, async::TaskGroup& calls) {
   async::Scheduler& scheduler = cluster.env().scheduler();
   const auto round = std::make_shared<LeaderRound>(scheduler);
   Instant deadline = scheduler.Now() + kAnswer;
@@ -53,11 +52,11 @@ Task<std::vector<NodeId>> LeadersOf(client::Cluster& cluster, LogletId id,
                           node, id, round));
   }
   for (Status waited; waited.ok() && round->open > 0;) {
-    if (!round->leaders.empty() && 2 * round->answered > replicas.size())
+    if (!round->claims.leaders.empty() && 2 * round->claims.answered.size() > replicas.size())
       deadline = std::min(deadline, scheduler.Now() + kLastAnswers);
     waited = co_await round->changed.Wait(deadline);
   }
-  co_return round->leaders;
+  co_return round->claims;
 }
 
 SegmentFacts FactsOf(virtuallog::SharedLog& log, const virtuallog::Segment& segment) {
@@ -82,9 +81,9 @@ Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLo
     SegmentFacts facts = FactsOf(log, last);
     if (facts.copies > 0 && !facts.elects) co_return facts.leader;
     LogletId id{log.name(), last.index, last.made.id};
-    std::vector<NodeId> leaders =
+    const Claims claims =
         co_await LeadersOf(cluster, std::move(id), facts.replicas, answers, calls);
-    if (leaders.size() == 1) co_return leaders.front();
+    if (claims.leaders.size() == 1) co_return claims.leaders.front();
     Status slept = co_await scheduler.Sleep(kLeaderPoll);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }

@@ -3,6 +3,7 @@
 #define VLOG_TOOLS_VLOG_BENCH_SEGMENT_FACTS_H_
 
 #include <functional>
+#include <map>
 
 #include "async/task_group.h"
 #include "client/cluster.h"
@@ -23,11 +24,13 @@ SegmentFacts FactsOf(virtuallog::SharedLog& log, const virtuallog::Segment& segm
 // False of a node that is known to be down or frozen.
 using Answers = std::function<bool(NodeId)>;
 
-// The replicas that say of themselves that they lead the loglet. Requests to slow nodes may outlast
-// the call, in `calls`.
-Task<std::vector<NodeId>> LeadersOf(client::Cluster& cluster, LogletId id,
-                                    std::vector<NodeId> replicas, Answers answers,
-                                    async::TaskGroup& calls);
+struct Claims {
+  std::vector<NodeId> leaders;  // by their own word
+  std::map<NodeId, Incarnation> answered;
+};
+// Asks the replicas whether they lead. Requests to slow nodes may outlast the call, in `calls`.
+Task<Claims> LeadersOf(client::Cluster& cluster, LogletId id, std::vector<NodeId> replicas,
+                       Answers answers, async::TaskGroup& calls);
 
 // Who orders the records of the log's last segment now; 0: a client. kUnavailable: nobody does, or
 // more than one node says so, for 5 s.

@@ -10,6 +10,8 @@ StatusOr<std::unique_ptr<console::Console>> OpenBeside(const ConsoleWish& wish,
                                                        client::Cluster& cluster, std::string log,
                                                        OwnNodes* own, console::Striker strike) {
   if (!wish.open) return std::unique_ptr<console::Console>();
+  if (own == nullptr && wish.allow.contains(console::kMayStrike))
+    return absl::InvalidArgumentError("--allow strike needs nodes that this command starts itself");
   console::Options options;
   options.allow = wish.allow;
   options.own = own;

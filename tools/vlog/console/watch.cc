@@ -20,6 +20,7 @@ Watch::Watch(client::Cluster& cluster, std::string log)
       wanted_(scheduler_),
       ended_(scheduler_),
       tasks_(scheduler_) {
+  picture_.view.metastore = absl::UnavailableError("the metastore has not answered yet");
   picture_.view.cluster = cluster.members().cluster;
   for (const auto& [number, member] : cluster.members().nodes) {
     client::NodeView& node = picture_.view.nodes[number];
@@ -51,7 +52,8 @@ void Watch::Want() {
 }
 
 bool Watch::fresh() const {
-  return chain_asked_ >= wanted_since_ &&
+  // A metastore without a majority takes long to say so.
+  return (chain_asked_ >= wanted_since_ || scheduler_.Now() >= wanted_since_ + kAnswer) &&
          std::ranges::all_of(nodes_asked_,
                              [this](const auto& each) { return each.second >= wanted_since_; });
 }
@@ -129,7 +131,7 @@ Task<void> Watch::TakeSamples() {
     // An old tail with a new time would make the next sample look like a burst.
     const bool heard = std::ranges::any_of(picture_.view.nodes,
                                            [](const auto& each) { return each.second.serves(); });
-    if (known && heard && fresh()) {
+    if (known && heard && fresh() && chain_asked_ >= wanted_since_) {
       SegmentIndex segment = picture_.view.logs.front().segments.back().index;
       samples_.Add(now - started_, TailOf(picture_), segment);
     }

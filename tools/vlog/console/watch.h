@@ -24,7 +24,7 @@ class Watch {
 
   // Somebody looks now.
   void Want();
-  // The metastore and each node were asked since somebody began to look.
+  // Each node was asked since somebody began to look, and the metastore has had time to answer.
   [[nodiscard]] bool fresh() const;
   const Picture& picture() const { return picture_; }
   const Samples& samples() const { return samples_; }
