@@ -143,7 +143,7 @@ class Plans(fixture.Cluster):
 
     def test_a_leader_that_wins_again_is_an_election_and_the_healing_is_no_event(self):
         for real in (False, True):
-            run = self.play(real, "delay 0ms; log raft, on 1; 1s kill 1 for 200ms; 4s end")
+            run = self.play(real, "delay 0ms; nodes 1; log raft; 1s kill 1 for 200ms; 4s end")
             self.assertIn(("election", "cluster", "node 1"), run.events)
         run = self.play(True, "delay 0ms; log sequencer, led by 1; 300ms kill 2; 500ms kill 1; 1s end", code=None)
         self.assertEqual([each[0] for each in run.events], ["fault", "fault"])

@@ -68,7 +68,9 @@ TEST_CASE("Calibration: a closed loop follows Little's law, however many writers
 
 TEST_CASE("Calibration: fifty writers take turns, and no checker adds requests") {
   const std::string text = "write 50 writers, 250/s\ndelay 0.1ms\nwarmup 1s\n2s end\n";
-  CHECK(Millis(FiguresOf(text).writes().stall) == Near(4));
+  CHECK(Millis(FiguresOf(text).writes().stall) == Near(0.4));
+  CHECK(Millis(FiguresOf(text + "read 1 reader").Find(scenario::Operation::kDelivery)->stall) ==
+        Near(4));
   CHECK(FiguresOf(text + "600ms load 0.001/s").traffic.requests < 500);
 }
 

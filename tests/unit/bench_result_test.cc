@@ -396,7 +396,7 @@ TEST_CASE("Bench result: with a low rate it says which pauses cannot be seen") {
   Result result = GoodResult();
   CHECK(ResultText(result).find("cannot be seen") == std::string::npos);
   result.setup.rate = 10;
-  CHECK(ResultText(result).find("Records are due every 100 ms; shorter") != std::string::npos);
+  CHECK(ResultText(result).find("Records are due every 100 ms, so a shorter") != std::string::npos);
 }
 
 // --- The live view ------------------------------------------------------------------------------

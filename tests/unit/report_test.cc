@@ -136,7 +136,7 @@ TEST_CASE("Report: what a demo keeps is a run, with its swaps, the kill and the 
   };
   std::string json = JsonOf(summary(events));
   CHECK_THAT(json, Contains(R"("from":"sequencer","to":"paxos")"));
-  CHECK_THAT(json, Contains(R"({"kind":"paxos","from_ms":1.4E1,"to_ms":2.4E1,"leader":2})"));
+  CHECK_THAT(json, Contains(R"({"kind":"paxos","from_ms":1.4E1,"to_ms":2.4E1})"));
   CHECK_THAT(json, Contains(R"({"kind":"kill","at_ms":2E1,"call_ms":4E0,"node":2,"gap_ms":9})"));
   CHECK_THAT(json, Contains(R"("lost":0,"twice":0)"));
 

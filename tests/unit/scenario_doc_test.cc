@@ -35,6 +35,7 @@ std::string Around(const std::string& line) {
   if (!line.starts_with("log ")) text += "log sequencer\n";
   if (!line.ends_with(" end")) text += "100s end\n";
   if (line.starts_with("each kind")) text += "1s swap to $kind\n";
+  if (line.find("zone a") != std::string::npos) text += "zones a 1, b 2 3\n";
   return text;
 }
 
@@ -51,7 +52,7 @@ TEST_CASE("Scenario documentation: each line of its tables is read") {
     CheckReads(Around(line));
     ++shown;
   }
-  CHECK(shown == 43);
+  CHECK(shown == 44);
 }
 
 TEST_CASE("Scenario documentation: its examples are whole files") {

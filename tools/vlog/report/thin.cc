@@ -16,7 +16,7 @@ namespace json = boost::json;
 // The page looks closely at up to twelve swaps, and at four faults.
 constexpr size_t kCloseSwaps = 12;
 constexpr size_t kCloseFaults = 4;
-constexpr size_t kMostAcks = 4000;     // of all events together
+constexpr size_t kMostAcks = 3500;     // of all events together
 constexpr size_t kMostTicks = 3000;    // of acknowledgements
 constexpr size_t kMostBuckets = 8000;  // of all latencies over time
 
