@@ -96,8 +96,10 @@ class Bench(fixture.Cluster):
                          ["writers", "operator", "node 1", "node 2", "node 3"])
         self.assertIn("seal", drawn["names"])
         marks = {mark["text"]: mark["t"] for mark in drawn["marks"]}
-        self.assertCountEqual(marks,
-                              ["swap to raft, led by 2", "kill operator", "cut 1 | 2 3 for 300ms"])
+        self.assertLessEqual({"kill operator", "cut 1 | 2 3 for 300ms", "end of cut 1 | 2 3 for 300ms"}, set(marks))
+        # Whoever has finished the swap, it counts once.
+        self.assertEqual([mark["source"] for mark in drawn["marks"]
+                          if mark["kind"] == "swap" and "swap to raft, led by 2" in mark["text"]], ["plan"])
         # None from the one that was cut off went to another node meanwhile.
         begin = marks["cut 1 | 2 3 for 300ms"]
         passed = [each for each in drawn["messages"]

@@ -30,10 +30,11 @@ void Onlooker::LookAtChain() {
   for (; next != all.end(); ++next) {
     const virtuallog::Proposal& made = next->made;
     if (!segments_.empty()) segments_.back().end = next->base;
-    if (!segments_.empty() && !healing_ && !made.reason.starts_with(means_.reason)) {
+    if (!segments_.empty() && !healing_) {
+      const bool planned = made.reason.starts_with(means_.reason);
       Note("segment", NodeId(),
-           absl::StrCat("unplanned segment ", next->index.value(), " on ", made.kind,
-                        made.reason.empty() ? "" : ": ", made.reason));
+           absl::StrCat(planned ? "segment " : "unplanned segment ", next->index.value(), " on ",
+                        made.kind, made.reason.empty() ? "" : ": ", made.reason));
       DoneEvent& event = events_.back();
       event.from = segments_.back().kind;
       event.to = made.kind;
@@ -52,6 +53,7 @@ void Onlooker::LookAtChain() {
 
 trace::RunEvent::Source Onlooker::SourceOf(const virtuallog::Proposal& made) const {
   using Source = trace::RunEvent::Source;
+  if (made.reason.starts_with(means_.reason)) return Source::kPlan;
   if (made.fail_overs > 0) return Source::kCluster;
   for (const auto& [node, member] : means_.cluster->members().nodes) {
     const auto peer = means_.cluster->nodes().peers().To(node)->peer();
@@ -89,6 +91,25 @@ Task<void> Onlooker::LookAtLeader(async::TaskGroup& calls) {
   Note("election", leader_,
        absl::StrCat("election in ", last.made.kind, " segment ", last.index.value()));
   events_.back().leader = trace::LeaderName(leader_);
+}
+
+std::vector<DoneEvent> Onlooker::Events() const {
+  // Another process can finish a swap whose operator was killed, so some of these remain.
+  std::set<SegmentIndex> planned;
+  for (const ChainSegment& segment : segments_) {
+    if (segment.why.starts_with(means_.reason)) planned.insert(segment.index);
+  }
+  std::set<SegmentIndex> told;
+  for (const DoneEvent& event : director_.done()) {
+    const auto after = planned.upper_bound(event.segment);
+    if (event.swap() && event.status.ok() && after != planned.begin())
+      told.insert(planned.extract(std::prev(after)));
+  }
+  std::vector<DoneEvent> events = events_;
+  std::erase_if(events, [&told](const DoneEvent& event) {
+    return event.new_segment() && told.contains(event.segment);
+  });
+  return events;
 }
 
 void Onlooker::MeasureStalls() {

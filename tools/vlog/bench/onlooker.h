@@ -31,8 +31,9 @@ class Onlooker {
 
   // All that it has seen, including those that the chain has dropped since.
   [[nodiscard]] const std::vector<ChainSegment>& segments() const { return segments_; }
-  // A definite error has a status that is not OK.
-  [[nodiscard]] const std::vector<DoneEvent>& events() const { return events_; }
+  // Without the segments of swaps that the director has seen succeed. A definite error has a status
+  // that is not OK.
+  [[nodiscard]] std::vector<DoneEvent> Events() const;
 
  private:
   void LookAtChain();

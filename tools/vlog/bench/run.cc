@@ -191,7 +191,7 @@ void BenchRun::Conclude() {
   }
   onlooker_.Look();
   std::vector<DoneEvent> events = director_.done();
-  events.insert(events.end(), onlooker_.events().begin(), onlooker_.events().end());
+  for (DoneEvent& event : onlooker_.Events()) events.push_back(std::move(event));
   result_->segments = onlooker_.segments();
   TakeEvents(std::move(events), result_);
   const Setup& setup = result_->setup;
