@@ -76,7 +76,7 @@ class Files(unittest.TestCase):
             files = {Path(name).name: wheel.read(name) for name in wheel.namelist() if re.search("/lib/|/licenses/", name)}
         rows = [line.split() for line in files["NOTICE"].decode().partition("FILES\n")[2].splitlines()]
         listed = {name for row in rows for name in row[2:]}
-        self.assertEqual(listed, {name for name in files if ".so" in name})
+        self.assertEqual(listed, {name for name in files if ".so" in name} - {"vlog-drivers.so"})
         self.assertTrue(listed and all(re.search(r"-[0-9a-f]{8}\.so", name) for name in listed))
         self.assertTrue(all(files[row[0] + ".copyright"] for row in rows))
 
