@@ -153,6 +153,19 @@ TEST_CASE("Hidden records: the nodes copy them to a spare at once, with or witho
   if (writer_stays) CHECK(stranded->value().value() == Lsn(1));
 }
 
+TEST_CASE("Hidden records: their repair does not wait for a frozen replica") {
+  World world(GENERATE("sequencer", "isr", "striped"));
+  world.Append("older");
+  world.nodes.RunFor(seconds(2));
+  world.log->WatchChain();
+  world.nodes.world.Pause(world.nodes.env(2).life(), world.now() + seconds(60));
+  world.appender->Append("hidden", [](auto) {});
+  REQUIRE(world.nodes.RunUntil([&] { return world.IsMarked(); }));
+  const Instant sealed = world.now();
+  REQUIRE(world.nodes.RunUntil([&] { return !world.IsMarked(); }));
+  CHECK(world.now() - sealed < milliseconds(400));
+}
+
 TEST_CASE("Hidden records: a trim does not wait for them, and does not reveal them") {
   World world;
   world.MakeLarge();

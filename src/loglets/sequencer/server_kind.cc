@@ -242,7 +242,8 @@ Task<StatusOr<Rehomed>> ServerKind::Rehome(RehomeRequest request) {
     wanted.in_service = *std::move(told);
   }
   on_nodes::Enough all;
-  // Readers and writers may wait for this repair, so it awaits no node that a majority finds silent.
+  // Readers and writers may wait for this repair, so it awaits no node that a majority finds
+  // silent.
   if (request.least_copies > 0) all = [](const auto& /*answers*/) { return false; };
   StatusOr<CensusResult> census = co_await AskNodes(HomeCandidates(wanted), all);
   VLOG_CO_RETURN_IF_ERROR(census);
