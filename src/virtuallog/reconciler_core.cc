@@ -118,7 +118,8 @@ Step ReplacementOf(const loglets::Needs& needs, const ClusterState& cluster) {
 
 loglets::NodeChoice ChoiceIn(const ClusterState& cluster, const Target& target) {
   auto fitness = [&cluster](NodeId node) {
-    return loglets::FitIf(IsUp(cluster, node) && !IsListed(cluster.full, node));
+    return loglets::FitIf(IsUp(cluster, node) && !IsListed(cluster.full, node) &&
+                          !IsListed(cluster.away, node));
   };
   return {cluster.in_service.value_or(std::vector<NodeId>()), fitness, cluster.zones,
           target.policy.candidates, cluster.spread};

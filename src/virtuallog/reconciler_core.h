@@ -61,6 +61,7 @@ struct ClusterState {
   std::vector<NodeId> full = {};
   uint64_t spread = 0;
   std::map<NodeId, uint64_t> copy_room = {};  // as HostContext's, where it is known
+  std::vector<NodeId> away = {};  // up, but of no use as spares; see NodeHealth::IsAway()
 };
 
 enum class Fault {

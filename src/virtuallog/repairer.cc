@@ -214,6 +214,10 @@ Task<Verdict> Repairer::Confirm(const SharedLog* log, Target target, SegmentStat
     cluster.in_service.reset();
     if (told.ok()) cluster.in_service = *told;
     cluster.spread = loglets::SpreadOf(log->name(), minded_.size());
+    // A swap would leave such a spare out, and the next look would ask for the same swap.
+    for (const NodeId node : told.value_or(std::vector<NodeId>())) {
+      if (health_.IsAway(node)) cluster.away.push_back(node);
+    }
   }
   if (factory_.services().full_nodes && (cluster.in_service || !segment.end)) {
     std::vector<NodeId> nodes = cluster.in_service.value_or(LivingReplicas(replicas, liveness_));

@@ -52,6 +52,12 @@ TEST_CASE("Slow quorum: a slow disk that starts a new file is not taken for a hu
          "900s end\nexpect segments <= 4");
 }
 
+TEST_CASE("Slow quorum: an in-sync set does not try to grow onto a node that is starting") {
+  Passes("isr",
+         "write 1 writer, 100 B, 5/s\n2s kill 2 for 10s\n10s disk 1 full\n10s disk 2 slow by 1s\n"
+         "150s end\nexpect segments <= 5");
+}
+
 TEST_CASE("Slow quorum: a writer does not claim a ledger") {
   Passes("ledger",
          "write 1 writer, 100 B, 5/s\n0s disk 2 slow by 300ms\n0s disk 3 slow by 300ms\n"
@@ -81,6 +87,8 @@ TEST_CASE("Slow quorum: the lasting seeds that found a fault", "[.][lasting-seed
       {"lasting-three", 31240008},  // a seal copied a whole backlog to the member that it replaced
       {"lasting-three", 31239981},  // failovers kept choosing the impaired leader again
       {"lasting-three", 31239997},  // a slow copy to a faulty node counted as unrest
+      {"lasting", 41320114},        // an in-sync set grew again and again onto a starting node
+      {"lasting-three", 41320114},  // the same on three nodes
   }));
   CAPTURE(name, seed);
   const RunReport report =
