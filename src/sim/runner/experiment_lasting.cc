@@ -44,7 +44,7 @@ bool Experiment::CanServeUnder(const LastingFaults& lasting) const {
   return true;
 }
 
-// No design can pass a record that may have been acknowledged and that no usable node has.
+// Readers cannot pass a hidden record while the nodes that repair it can reach none of its copies.
 bool Experiment::WaitsForFaultyNode(const LastingFaults& lasting, const std::string& log) const {
   const std::shared_ptr<const virtuallog::Chain> chain = NewestChains()[log];
   return chain != nullptr &&
@@ -55,7 +55,7 @@ bool Experiment::WaitsForFaultyNode(const LastingFaults& lasting, const std::str
            const Offset last(chain->EndOf(segment.index).value_or(Lsn()) - segment.base - 1);
            return std::ranges::none_of(
                oracle_.HoldersOf({log, segment.index, segment.made.id}, last),
-               [&lasting](NodeId node) { return lasting.IsReadable(node); });
+               [&lasting](NodeId node) { return lasting.IsReachable(node); });
          });
 }
 

@@ -24,7 +24,6 @@ class LastingFaults {
   // Whether the other nodes can seal and succeed this segment if it is open, and clients can read
   // all of it.
   [[nodiscard]] bool Spares(const loglets::Needs& needs, bool open) const;
-  [[nodiscard]] bool IsReadable(NodeId node) const { return !unreadable_.contains(node); }
 
   // Such a node may have crashed since its last write.
   void NoteRestart(NodeId node) { restarted_.insert(node); }
