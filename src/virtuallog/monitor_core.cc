@@ -39,6 +39,23 @@ int64_t AgeMillis(const Chain& chain, WallTime now) {
   return now.unix_millis - std::max<int64_t>(0, chain.last().made_at.unix_millis);
 }
 
+constexpr int kPatienceDoublings = 6;
+
+// How many segments since `since` were made as `counts` says, which sees the newest first. It stops
+// once more of them would change no wait.
+template <typename Counts>
+int CountRecent(const Chain& chain, std::span<const Segment> trimmed, int64_t since,
+                Counts counts) {
+  int count = 0;
+  for (const std::span<const Segment> part : {std::span(chain.segments()), trimmed}) {
+    for (auto each = part.rbegin(); each != part.rend(); ++each) {
+      if (each->made_at.unix_millis < since || count > kPatienceDoublings) return count;
+      if (counts(each->made)) ++count;
+    }
+  }
+  return count;
+}
+
 }  // namespace
 
 Diagnosis Diagnose(const loglets::Needs& needs, const LivenessOf& of) {
@@ -187,28 +204,35 @@ uint32_t NextFailOver(const Chain& chain, WallTime now) {
   return AgeMillis(chain, now) > kCalmMillis ? 1 : before + 1;
 }
 
-Duration PatienceToGrow(const Chain& chain, Duration patience, WallTime now) {
+Duration PatienceToGrow(const Chain& chain, Duration patience, WallTime now,
+                        std::span<const Segment> trimmed) {
   constexpr int64_t kHourMillis = 3'600'000;
-  constexpr int kMostDoublings = 6;
-  int doublings = -1;
   bool only_grown = true;  // since this segment
-  for (auto each = chain.segments().rbegin(); each != chain.segments().rend(); ++each) {
-    if (each->made_at.unix_millis < now.unix_millis - kHourMillis) break;
-    only_grown = only_grown && each->made.reason.starts_with(kGrowthReason);
-    if ((each->made.fail_overs > 0 || only_grown) && ++doublings == kMostDoublings) break;
-  }
-  return patience * (1 << std::max(doublings, 0));
+  const int count =
+      CountRecent(chain, trimmed, now.unix_millis - kHourMillis, [&](const Proposal& made) {
+        only_grown = only_grown && made.reason.starts_with(kGrowthReason);
+        return made.fail_overs > 0 || only_grown;
+      });
+  return patience * (1 << std::clamp(count - 1, 0, kPatienceDoublings));
 }
 
-Duration PatienceToRepair(const Chain& chain, Duration patience, WallTime now) {
+Duration PatienceToRepair(const Chain& chain, Duration patience, WallTime now,
+                          std::span<const Segment> trimmed) {
   constexpr int64_t kDayMillis = 86'400'000;
-  constexpr int kMostDoublings = 6;
-  int doublings = 0;
-  for (auto each = chain.segments().rbegin(); each != chain.segments().rend(); ++each) {
-    if (each->made_at.unix_millis < now.unix_millis - kDayMillis) break;
-    if (each->made.reason.starts_with(kRepairReason) && ++doublings == kMostDoublings) break;
+  const int count =
+      CountRecent(chain, trimmed, now.unix_millis - kDayMillis,
+                  [](const Proposal& made) { return made.reason.starts_with(kRepairReason); });
+  return patience * (1 << std::min(count, kPatienceDoublings));
+}
+
+void RememberTrimmed(const Chain& before, const Chain& after, std::vector<Segment>* trimmed) {
+  constexpr size_t kMostKept = 2 * (kPatienceDoublings + 1);
+  for (const Segment& each : before.segments()) {
+    if (each.index >= after.segments().front().index) break;
+    if (each.made.fail_overs == 0 && !each.made.reason.starts_with(kRepairReason)) continue;
+    if (trimmed->size() == kMostKept) trimmed->erase(trimmed->begin());
+    trimmed->push_back(each);
   }
-  return patience * (1 << doublings);
 }
 
 int64_t MillisToWait(const Chain& chain, Liveness state, WallTime now) {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -86,12 +87,19 @@ uint32_t NextFailOver(const Chain& chain, WallTime now);
 inline constexpr std::string_view kGrowthReason = "copies added: ";
 // How long the nodes must stay well before an in-sync set grows: `patience`, doubled for each
 // further failover in the last hour, and for each attempt to grow since the last other swap.
-Duration PatienceToGrow(const Chain& chain, Duration patience, WallTime now);
+// `trimmed` holds segments that the chain has dropped, the oldest first.
+Duration PatienceToGrow(const Chain& chain, Duration patience, WallTime now,
+                        std::span<const Segment> trimmed = {});
 
 inline constexpr std::string_view kRepairReason = "sealed for a repair: ";
 // How long a replica may lack records before its segment is sealed: `patience`, doubled for each
 // such seal in the last day, because a node that stays slow lacks records again at once.
-Duration PatienceToRepair(const Chain& chain, Duration patience, WallTime now);
+Duration PatienceToRepair(const Chain& chain, Duration patience, WallTime now,
+                          std::span<const Segment> trimmed = {});
+
+// Adds to `trimmed` the segments of `before` that `after` has dropped and that lengthen these two
+// waits, which a log that is trimmed often would otherwise forget. It keeps only the newest few.
+void RememberTrimmed(const Chain& before, const Chain& after, std::vector<Segment>* trimmed);
 
 // How long the next fail-over of this chain waits, so that a log never flaps: 0, 50 ms, 200 ms, 1
 // s, 5 s by its number, counted from when the last segment was made. Nothing to wait for if the

@@ -230,6 +230,8 @@ Task<Verdict> Repairer::Confirm(const SharedLog* log, Target target, SegmentStat
 
 Task<Duration> Repairer::RepairActive(Minded* minded) {
   std::shared_ptr<const Chain> chain = minded->log->known_chain();
+  if (const auto before = std::exchange(minded->chain, chain))
+    RememberTrimmed(*before, *chain, &minded->trimmed);
   Tracked& active = minded->active;
   if (active.state.index != chain->last().index) minded->due.reset();
   Track(*minded->log, *chain, chain->last(), &active);
@@ -280,10 +282,11 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
     Duration grace(0);
     if (cause == Fault::kLowQuorum || cause == Fault::kZone) grace = options_.replace_after;
     if (needs.min_in_sync > 0)
-      grace = PatienceToGrow(*chain, options_.replace_after, env_.WallNow());
+      grace = PatienceToGrow(*chain, options_.replace_after, env_.WallNow(), minded->trimmed);
     if (cause == Fault::kIncomplete) {
       grace = active.corrupt_here ? options_.replace_after
-                                  : PatienceToRepair(*chain, options_.rehome_after, env_.WallNow());
+                                  : PatienceToRepair(*chain, options_.rehome_after, env_.WallNow(),
+                                                     minded->trimmed);
     }
     // An in-sync set at its minimum can drop a full member only once it has grown.
     if (cause == Fault::kTooFew && needs.some_of.size() == needs.min_in_sync &&

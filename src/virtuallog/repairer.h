@@ -115,6 +115,8 @@ class Repairer {
     Absences absences;                             // replicas of the active segment
     std::optional<std::pair<Fault, Instant>> due;  // the cause of its step, and since when
     Tally active_faults;
+    std::shared_ptr<const Chain> chain;  // at the last look at the active segment
+    std::vector<Segment> trimmed;        // see RememberTrimmed()
   };
 
   Duration Spread(Duration pause, Duration per_log) const {

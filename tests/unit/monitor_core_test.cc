@@ -138,6 +138,27 @@ TEST_CASE("Monitor: fail-overs in a row are counted until the log has been calm"
   CHECK(NextFailOver(ChainOf(3, 1000), WallTime{1000 + 30'001}) == 1);
 }
 
+TEST_CASE("Monitor: a trim does not shorten the waits before a growth and a repair") {
+  const bool repairs = GENERATE(false, true);
+  const auto patience = repairs ? PatienceToRepair : PatienceToGrow;
+  Chain chain = ChainOf(0, 1000);
+  std::vector<Segment> trimmed;
+  for (uint64_t round = 1; round <= 40; ++round) {
+    Proposal made = chain.last().made;
+    made.id = ProposalId(2 * round);
+    made.fail_overs = repairs ? 0 : 1;
+    made.reason = repairs ? kRepairReason : "fail-over";
+    const Chain longer = chain.Extend(chain.last().index, Lsn(round), made, WallTime{1000}).value();
+    chain = longer.Truncate(Lsn(round), ProposalId(2 * round + 1));
+    REQUIRE(chain.segments().size() == 1);
+    RememberTrimmed(longer, chain, &trimmed);
+    const uint64_t doublings = std::min<uint64_t>(repairs ? round : round - 1, 6);
+    CHECK(patience(chain, Duration(1), WallTime{2000}, trimmed) == Duration(1 << doublings));
+  }
+  CHECK(trimmed.size() < 20);
+  CHECK(patience(chain, Duration(1), WallTime{100'000'000}, trimmed) == Duration(1));
+}
+
 TEST_CASE("Monitor: the pause grows on suspicion, and nobody waits for the dead") {
   CHECK(MillisToWait(ChainOf(0, 1000), Liveness::kSuspected, WallTime{1000}) == 0);
   CHECK(MillisToWait(ChainOf(1, 1000), Liveness::kSuspected, WallTime{1000}) == 50);
