@@ -43,8 +43,13 @@ bool KnownChains::Holds(const LogletId& id, std::optional<std::string_view> para
     if (part < parts.size() && (!params || parts[part] == *params)) return true;
   }
   bool fresh = known.read_at != Instant() && now - known.read_at < kAgain;
-  if (known.reading || fresh || reads_ >= kMostReads) return false;
-  known.reading = true;
+  if (fresh || known.peeking || (!known.reading && reads_ >= kMostReads)) return false;
+  known.read_at = now;
+  if (std::exchange(known.reading, true)) {
+    known.peeking = true;
+    reading_.Spawn(Peek(id.log, known.version));
+    return false;
+  }
   ++reads_;
   reading_.Spawn(Read(id.log));
   return false;
@@ -56,9 +61,25 @@ Task<void> KnownChains::Read(std::string log) {
   known.reading = false;
   known.read_at = env_.scheduler().Now();
   --reads_;
-  if (!read.ok()) co_return;
-  StatusOr<virtuallog::Chain> chain = virtuallog::Chain::Decode(read->value);
-  if (chain.ok()) known.chain = *std::move(chain);
+  known.Learn(read);
+}
+
+// A node that reaches no majority reads for a second, and an owner loses its ledger sooner. The
+// node has often been told the new chain meanwhile.
+Task<void> KnownChains::Peek(std::string log, Version above) {
+  const StatusOr<metastore::Versioned> read =
+      co_await metastore_.AwaitNewer(log, above, env_.scheduler().Now());
+  Known& known = logs_[log];
+  known.peeking = false;
+  if (read.ok() && read->version > known.version) known.Learn(read);
+}
+
+void KnownChains::Known::Learn(const StatusOr<metastore::Versioned>& read) {
+  if (!read.ok()) return;
+  StatusOr<virtuallog::Chain> decoded = virtuallog::Chain::Decode(read->value);
+  if (!decoded.ok()) return;
+  chain = *std::move(decoded);
+  version = read->version;
 }
 
 }  // namespace vlog::server

@@ -30,12 +30,17 @@ class KnownChains {
 
  private:
   struct Known {
+    void Learn(const StatusOr<metastore::Versioned>& read);
+
     std::optional<virtuallog::Chain> chain;
+    Version version;
     bool reading = false;
+    bool peeking = false;
     Instant read_at;
     Instant asked_at;
   };
   Task<void> Read(std::string log);
+  Task<void> Peek(std::string log, Version above);
 
   env::Env& env_;
   metastore::Metastore& metastore_;

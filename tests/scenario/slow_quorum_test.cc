@@ -58,6 +58,14 @@ TEST_CASE("Slow quorum: an in-sync set does not try to grow onto a node that is 
          "150s end\nexpect segments <= 5");
 }
 
+TEST_CASE("Slow quorum: an owner keeps its ledger although a replica reaches no majority") {
+  Passes("ledger, on 1 2 3",
+         "nodes 5\ncertificates required\nwrite 1 writer, 100 B, 1.666/s\n0s refuse 2 > 3\n"
+         "0s refuse 2 > 1\n0s cut 3 | 2\n0s crash 5\n0s disk 3 slow by 300ms\n60s end\n"
+         "expect segments <= 2",
+         GENERATE(1, 2, 3, 4, 5));
+}
+
 TEST_CASE("Slow quorum: a writer does not claim a ledger") {
   Passes("ledger",
          "write 1 writer, 100 B, 5/s\n0s disk 2 slow by 300ms\n0s disk 3 slow by 300ms\n"

@@ -256,6 +256,9 @@ Task<StatusOr<Version>> PaxosMetastore::AwaitChange(std::string log, Version kno
   for (env::Retry retry(env_);;) {
     Status fine = CheckCall(log == kDirectoryLog ? "names" : log);
     VLOG_CO_RETURN_IF_ERROR(fine);
+    // A read that finds no majority may still have been told a newer value.
+    for (auto [read, end] = reads_.equal_range(log); read != end; ++read)
+      Learn(log, read->second->core().known());
     auto cached = known_.find(log);
     if (cached != known_.end() && cached->second.version > known) co_return cached->second.version;
     StatusOr<Chosen> now = co_await Locate(log, std::min(deadline, Patience()));
