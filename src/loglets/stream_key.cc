@@ -5,10 +5,13 @@
 namespace vlog::loglets {
 
 std::string StreamKey(std::string_view purpose, const LogletId& id) {
-  std::string key(purpose);
+  std::string key;
+  key.reserve(purpose.size() + 2 * sizeof(uint64_t) + id.log.size());
+  key += purpose;
   PutFixed(&key, id.segment.value());
   PutFixed(&key, id.proposal.value());
-  return key + id.log;
+  key += id.log;
+  return key;
 }
 
 LogletId ParseStreamKey(std::string_view purpose, std::string_view key) {

@@ -11,63 +11,17 @@
 #include <utility>
 #include <vector>
 
-#include "async/task_group.h"
 #include "async/timer.h"
 #include "async/work_queue.h"
 #include "env/inspector.h"
-#include "loglets/electing/replica_kind.h"
+#include "loglets/electing/replica_context.h"
 #include "loglets/electing/wire.h"
-#include "loglets/host.h"
 #include "loglets/on_nodes/commit_watch.h"
 #include "loglets/on_nodes/feed.h"
-#include "loglets/on_nodes/patches.h"
+#include "loglets/on_nodes/open_requests.h"
 #include "loglets/open_questions.h"
-#include "loglets/stream_key.h"
 
 namespace vlog::loglets::electing {
-
-// What all replicas of one kind on a node share; outlives them.
-struct ReplicaContext {
-  ReplicaContext(const HostContext& host, ReplicaKind kind)
-      : env(host.env),
-        journal(host.journal),
-        peers(host.peers),
-        kind(std::move(kind)),
-        report(host.report),
-        elected(host.elected),
-        gave_up(host.gave_up),
-        max_record_bytes(host.max_record_bytes),
-        patches(host.env.scheduler(), host.journal),
-        tasks(host.env.scheduler()),
-        cache(host.cache),
-        elections(std::make_shared<async::WorkQueue>(host.env.scheduler())) {}
-  Replica self() const { return {peers.identity().node, peers.identity().disk}; }
-
-  env::Env& env;
-  storage::Journal& journal;
-  rpc::Peers& peers;
-  const ReplicaKind kind;
-  const decltype(HostContext::report) report;
-  const decltype(HostContext::elected) elected;
-  const decltype(HostContext::gave_up) gave_up;
-  const size_t max_record_bytes;
-  on_nodes::Patches patches;
-  async::TaskGroup tasks;  // those that read the journal
-  bool closing = false;    // nobody is kept waiting any more
-  // Lets go of a replica that became forgettable while nobody asked for it. May be null.
-  std::function<void(const LogletId&)> forget;
-  const std::shared_ptr<CacheBudget> cache;
-  const std::shared_ptr<async::WorkQueue> elections;  // by log
-  Crowd crowd;
-};
-
-// Of a replica's journal stream. `stream_kind`: see ReplicaKind.
-inline std::string ReplicaStreamKey(const std::string& stream_kind, const LogletId& id) {
-  return StreamKey(stream_kind + "/", id);
-}
-inline LogletId ParseReplicaStreamKey(const std::string& stream_kind, const std::string& key) {
-  return ParseStreamKey(stream_kind + "/", key);
-}
 
 // Each request gets one answer, later or inside the call. After the journal has stopped for good
 // none comes any more: the node stops.
@@ -228,11 +182,11 @@ class HostedReplica : public on_nodes::FeedSource,
   bool said_unwatched_ = false;  // since it last prompted its leader
   uint64_t prompts_ = 0;         // that it has received
 
-  std::map<Token, Asked> asked_;
+  on_nodes::OpenRequests<Asked> asked_;
   std::set<Token> early_seals_;  // of those: answered as soon as this disk proves the seal
   OpenQuestions appending_;
   Token next_token_ = 1;
-  std::map<ReplyTo, rpc::Responder> peers_waiting_;
+  on_nodes::OpenRequests<rpc::Responder> peers_waiting_;
   ReplyTo next_reply_ = 1;
   std::map<uint64_t, Waiter> waiters_;
   uint64_t next_waiter_ = 1;

@@ -279,8 +279,7 @@ void HostedReplica::Answer(const electing::Answer& answer) {
   early_seals_.erase(answer.token);
   auto it = asked_.find(answer.token);
   if (it == asked_.end()) return;
-  Asked asked = std::move(it->second);
-  asked_.erase(it);
+  Asked asked = on_nodes::TakeRequest(&asked_, it);
   if (asked.append != nullptr || asked.wants_proposal) {
     --writes_;
     refused_ = absl::IsResourceExhausted(answer.result.status());

@@ -84,8 +84,7 @@ void HostedReplica::Sent(CallId call, NodeId node, uint64_t prompts, StatusOr<rp
 void HostedReplica::Reply(ReplicaCore::Reply reply) {
   auto it = peers_waiting_.find(reply.to);
   if (it == peers_waiting_.end()) return;
-  rpc::Responder respond = std::move(it->second);
-  peers_waiting_.erase(it);
+  rpc::Responder respond = on_nodes::TakeRequest(&peers_waiting_, it);
   if (env::Inspector* inspector = context_->env.inspector();
       inspector != nullptr && reply.promise) {
     const storage::Stream* stream = context_->journal.streams().Find(stream_);

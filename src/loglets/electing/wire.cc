@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "loglets/electing/electing.pb.h"
+#include "loglets/on_nodes/reused.h"
 
 namespace vlog::loglets::electing {
 namespace {
@@ -72,7 +73,7 @@ Status TakeRead(const pb::Reply& in, const Bytes& payload, ReplicaReply* reply) 
 }  // namespace
 
 rpc::Message Encode(const ReplicaRequest& request) {
-  pb::Request out;
+  auto& out = on_nodes::Reused<pb::Request>();
   on_nodes::Put(request.loglet, out.mutable_loglet());
   out.set_disk(request.disk.value());
   out.set_params(request.params);
@@ -96,7 +97,7 @@ rpc::Message Encode(const ReplicaRequest& request) {
 }
 
 StatusOr<ReplicaRequest> DecodeRequest(Verb verb, const std::string& header, Bytes payload) {
-  pb::Request in;
+  auto& in = on_nodes::Reused<pb::Request>();
   if (!in.ParseFromString(header)) return Malformed("cannot parse the header");
   StatusOr<LogletId> loglet = on_nodes::Get(in.loglet());
   VLOG_RETURN_IF_ERROR(loglet);
@@ -127,7 +128,7 @@ StatusOr<ReplicaRequest> DecodeRequest(Verb verb, const std::string& header, Byt
 }
 
 rpc::Message Encode(const ReplicaReply& reply) {
-  pb::Reply out;
+  auto& out = on_nodes::Reused<pb::Reply>();
   out.set_code(static_cast<uint32_t>(reply.word.code));
   out.set_applied_end(reply.word.applied_end.value());
   out.set_trim(reply.word.trim.value());
@@ -153,7 +154,7 @@ rpc::Message Encode(const ReplicaReply& reply) {
 }
 
 StatusOr<ReplicaReply> DecodeReply(Verb verb, const std::string& header, Bytes payload) {
-  pb::Reply in;
+  auto& in = on_nodes::Reused<pb::Reply>();
   if (!in.ParseFromString(header) || in.code() > kLastCode)
     return Malformed("invalid reply from a replica");
   ReplicaReply reply;

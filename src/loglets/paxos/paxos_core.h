@@ -153,7 +153,7 @@ class PaxosCore {
     uint64_t tag;
     Request request;
   };
-  std::deque<Own> own_;
+  std::vector<Own> own_;
   std::vector<WaitingTrim> trims_;
   Instant retry_refused_at_;
   Slot told_;                          // somebody knows all below as chosen

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "loglets/on_nodes/reused.h"
 #include "loglets/on_nodes/wire.h"
 #include "loglets/paxos/message_kind.h"
 #include "loglets/paxos/paxos_loglet.pb.h"
@@ -213,7 +214,7 @@ StatusOr<Reply> GetFetchReply(const pb::Reply& in, Standing standing,
 
 electing::PeerMessage Encode(const Request& request) {
   electing::PeerMessage message;
-  pb::Request out;
+  auto& out = on_nodes::Reused<pb::Request>();
   out.set_kind(static_cast<uint32_t>(request.index()));
   if (const Probe* probe = std::get_if<Probe>(&request)) {
     out.set_receiving(probe->receiving);
@@ -233,7 +234,7 @@ electing::PeerMessage Encode(const Request& request) {
 
 electing::PeerMessage Encode(const Reply& reply) {
   electing::PeerMessage message;
-  pb::Reply out;
+  auto& out = on_nodes::Reused<pb::Reply>();
   out.set_kind(static_cast<uint32_t>(reply.index()));
   auto put = [&](const auto& r) {
     Put(r.standing, &out);
@@ -245,7 +246,7 @@ electing::PeerMessage Encode(const Reply& reply) {
 }
 
 StatusOr<Request> DecodeRequest(const electing::PeerMessage& message) {
-  pb::Request in;
+  auto& in = on_nodes::Reused<pb::Request>();
   if (!in.ParseFromString(message.header)) return Malformed("invalid Paxos request");
   bool ballot_valid = Valid(Get(in.ballot()));
   bool has_ballot = in.kind() == kPrepare || in.kind() == kAccept;
@@ -267,7 +268,7 @@ StatusOr<Request> DecodeRequest(const electing::PeerMessage& message) {
 }
 
 StatusOr<Reply> DecodeReply(const electing::PeerMessage& message) {
-  pb::Reply in;
+  auto& in = on_nodes::Reused<pb::Reply>();
   if (message.header.empty() || !in.ParseFromString(message.header))
     return Malformed("invalid Paxos reply");
   StatusOr<Standing> standing = GetStanding(in);

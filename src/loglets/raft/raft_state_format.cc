@@ -37,13 +37,14 @@ storage::Entry RaftState::LogEntryAt(Index index, const LogEntry& logged, Index 
   entry.type = StoredType(logged.type);
   entry.first = end_;
   entry.count = 1;
+  entry.meta.reserve(4 * sizeof(uint64_t) + kBatchHeaderBytes);
   PutFixed(&entry.meta, index.value());
   PutFixed(&entry.meta, logged.term.value());
   PutFixed(&entry.meta, log_.EndAt(Index(index.value() - 1)).value());
   PutFixed(&entry.meta, commit.value());
   if (logged.type == EntryType::kBatch) {
     entry.count = logged.batch.header.count;
-    entry.meta += EncodeBatchHeader(logged.batch.header);
+    PutBatchHeader(&entry.meta, logged.batch.header);
     entry.payload = logged.batch.body;
     entry.payload_crc = logged.batch.body_crc;
   } else if (logged.type == EntryType::kSeal) {

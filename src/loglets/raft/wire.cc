@@ -4,6 +4,7 @@
 
 #include "base/coding.h"
 #include "base/crc32c.h"
+#include "loglets/on_nodes/reused.h"
 #include "loglets/on_nodes/wire.h"
 #include "loglets/raft/raft.pb.h"
 
@@ -108,7 +109,7 @@ void Put(const AppendRequest& request, pb::Append* out, BytesList* bodies) {
 
 PeerMessage Encode(const RequestMessage& request) {
   PeerMessage message;
-  pb::Request out;
+  auto& out = on_nodes::Reused<pb::Request>();
   if (const auto* vote = std::get_if<VoteRequest>(&request)) {
     out.mutable_vote()->set_disk(vote->disk.value());
     out.mutable_vote()->set_term(vote->term.value());
@@ -131,7 +132,7 @@ PeerMessage Encode(const RequestMessage& request) {
 }
 
 PeerMessage Encode(const ReplyMessage& reply) {
-  pb::Reply out;
+  auto& out = on_nodes::Reused<pb::Reply>();
   if (const auto* vote = std::get_if<VoteReply>(&reply)) {
     out.mutable_vote()->set_code(static_cast<uint32_t>(vote->code));
     out.mutable_vote()->set_term(vote->term.value());
@@ -150,7 +151,7 @@ PeerMessage Encode(const ReplyMessage& reply) {
 }
 
 StatusOr<RequestMessage> DecodeRequest(const PeerMessage& message) {
-  pb::Request in;
+  auto& in = on_nodes::Reused<pb::Request>();
   if (!in.ParseFromString(message.header)) return Malformed("cannot parse the header");
   if (message.bodies.size() > 1) return Malformed("a Raft request has more than one payload");
   Bytes payload = message.bodies.empty() ? Bytes() : message.bodies[0];
@@ -171,7 +172,7 @@ StatusOr<RequestMessage> DecodeRequest(const PeerMessage& message) {
 }
 
 StatusOr<ReplyMessage> DecodeReply(const PeerMessage& message) {
-  pb::Reply in;
+  auto& in = on_nodes::Reused<pb::Reply>();
   if (!in.ParseFromString(message.header)) return Malformed("cannot parse the header");
   if (in.has_vote()) {
     if (in.vote().code() > kLastCode) return Malformed("unknown result code in a Raft vote reply");

@@ -293,8 +293,7 @@ void SequencerLife::Answer(SequencerCore::Appended appended) {
   }
   waiting.answer.results[batch] = std::move(appended.result);
   if (--waiting.open > 0) return;
-  Waiting done = std::move(waiting);
-  appends_.erase(it);
+  Waiting done = on_nodes::TakeRequest(&appends_, it);
   done.answer.committed = core_.committed();
   done.respond(Encode(done.answer));
 }

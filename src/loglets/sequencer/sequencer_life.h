@@ -16,6 +16,7 @@
 #include "base/round_trip.h"
 #include "loglets/cache_budget.h"
 #include "loglets/on_nodes/commit_watch.h"
+#include "loglets/on_nodes/open_requests.h"
 #include "loglets/open_questions.h"
 #include "loglets/sequencer/pull.h"
 #include "loglets/sequencer/sequencer_core.h"
@@ -191,9 +192,9 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   SequencerOwner& owner_;
   SequencerCore core_;
   on_nodes::CommitWatch commits_;
-  const std::string owner_proof_;           // "" on a node
-  std::vector<Link> links_;                 // by server number
-  std::map<AppendToken, Waiting> appends_;  // by the first token
+  const std::string owner_proof_;            // "" on a node
+  std::vector<Link> links_;                  // by server number
+  on_nodes::OpenRequests<Waiting> appends_;  // by the first token
   OpenQuestions appending_;
   std::vector<Held> held_;  // of them, not given to the core yet
   size_t held_bytes_ = 0;

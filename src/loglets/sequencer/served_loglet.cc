@@ -154,8 +154,7 @@ void ServedLoglet::Expire(ReplyTo to) {
   auto it = asked_.find(to);
   if (it == asked_.end()) return;
   core_.Forget(to);
-  rpc::Responder respond = std::move(it->second.respond);
-  asked_.erase(it);
+  rpc::Responder respond = on_nodes::TakeRequest(&asked_, it).respond;
   respond(Encode(Now(core_.Word())));
   if (forgettable() && context_->forget) context_->forget(id_);
 }
@@ -243,8 +242,7 @@ ServerAnswer ServedLoglet::Now(ServerWord word) const {
 void ServedLoglet::Answer(const LogServerCore::Reply& reply) {
   auto it = asked_.find(reply.to);
   if (it == asked_.end()) return;
-  Asked asked = std::move(it->second);
-  asked_.erase(it);
+  Asked asked = on_nodes::TakeRequest(&asked_, it);
   if (asked.timer != 0) context_->env.scheduler().CancelTimer(asked.timer);
   const ServerWord& word = reply.word;
   if (env::Inspector* inspector = context_->env.inspector();

@@ -11,6 +11,7 @@
 #include "async/task_group.h"
 #include "loglets/host.h"
 #include "loglets/on_nodes/feed_source.h"
+#include "loglets/on_nodes/open_requests.h"
 #include "loglets/on_nodes/patches.h"
 #include "loglets/sequencer/log_server_core.h"
 #include "loglets/sequencer/wire.h"
@@ -122,7 +123,7 @@ class ServedLoglet : public on_nodes::FeedSource,
   bool seal_shown_ = false;  // to the simulator's inspector
   bool gone_ = false;
   std::weak_ptr<on_nodes::Feed> feed_;
-  std::map<ReplyTo, Asked> asked_;
+  on_nodes::OpenRequests<Asked> asked_;
   ReplyTo next_reply_ = 1;
 };
 
