@@ -43,11 +43,11 @@ bool KnownChains::Holds(const LogletId& id, std::optional<std::string_view> para
     if (part < parts.size() && (!params || parts[part] == *params)) return true;
   }
   bool fresh = known.read_at != Instant() && now - known.read_at < kAgain;
-  if (fresh || known.peeking || (!known.reading && reads_ >= kMostReads)) return false;
+  if (fresh || (!known.reading && reads_ >= kMostReads)) return false;
   known.read_at = now;
   if (std::exchange(known.reading, true)) {
-    known.peeking = true;
-    reading_.Spawn(Peek(id.log, known.version));
+    // A node that reaches no majority reads for a second, and an owner loses its ledger sooner.
+    if (const auto cached = metastore_.Cached(id.log)) known.Learn(*cached);
     return false;
   }
   ++reads_;
@@ -56,30 +56,24 @@ bool KnownChains::Holds(const LogletId& id, std::optional<std::string_view> para
 }
 
 Task<void> KnownChains::Read(std::string log) {
+  const Version before = logs_[log].version;
   StatusOr<metastore::Versioned> read = co_await metastore_.ReadKnown(log);
   Known& known = logs_[log];
   known.reading = false;
   known.read_at = env_.scheduler().Now();
   --reads_;
-  known.Learn(read);
+  if (!read.ok()) co_return;
+  // Only what was learned during the read can be newer than its result.
+  if (known.version == before) known.version = Version();
+  known.Learn(*read);
 }
 
-// A node that reaches no majority reads for a second, and an owner loses its ledger sooner. The
-// node has often been told the new chain meanwhile.
-Task<void> KnownChains::Peek(std::string log, Version above) {
-  const StatusOr<metastore::Versioned> read =
-      co_await metastore_.AwaitNewer(log, above, env_.scheduler().Now());
-  Known& known = logs_[log];
-  known.peeking = false;
-  if (read.ok() && read->version > known.version) known.Learn(read);
-}
-
-void KnownChains::Known::Learn(const StatusOr<metastore::Versioned>& read) {
-  if (!read.ok()) return;
-  StatusOr<virtuallog::Chain> decoded = virtuallog::Chain::Decode(read->value);
+void KnownChains::Known::Learn(const metastore::Versioned& read) {
+  if (read.version <= version) return;
+  StatusOr<virtuallog::Chain> decoded = virtuallog::Chain::Decode(read.value);
   if (!decoded.ok()) return;
   chain = *std::move(decoded);
-  version = read->version;
+  version = read.version;
 }
 
 }  // namespace vlog::server

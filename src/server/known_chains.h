@@ -10,7 +10,7 @@
 #include "async/task_group.h"
 #include "env/env.h"
 #include "loglets/factory.h"
-#include "metastore/metastore.h"
+#include "metastore/paxos/cluster_metastore.h"
 #include "virtuallog/chain.h"
 
 namespace vlog::server {
@@ -19,7 +19,8 @@ namespace vlog::server {
 // destroyed (a crash drops all).
 class KnownChains {
  public:
-  KnownChains(env::Env& env, metastore::Metastore& metastore, const loglets::LogletFactory& factory)
+  KnownChains(env::Env& env, metastore::ClusterMetastore& metastore,
+              const loglets::LogletFactory& factory)
       : env_(env), metastore_(metastore), factory_(factory), reading_(env.scheduler()) {}
 
   // True: its log's chain holds the loglet, or intends it, with these `params` if there are any.
@@ -30,20 +31,18 @@ class KnownChains {
 
  private:
   struct Known {
-    void Learn(const StatusOr<metastore::Versioned>& read);
+    void Learn(const metastore::Versioned& read);
 
     std::optional<virtuallog::Chain> chain;
     Version version;
     bool reading = false;
-    bool peeking = false;
     Instant read_at;
     Instant asked_at;
   };
   Task<void> Read(std::string log);
-  Task<void> Peek(std::string log, Version above);
 
   env::Env& env_;
-  metastore::Metastore& metastore_;
+  metastore::ClusterMetastore& metastore_;
   const loglets::LogletFactory& factory_;
   std::map<std::string, Known> logs_;
   Instant forgot_at_;

@@ -35,6 +35,9 @@ class RoutedMetastore : public ClusterMetastore {
   Task<StatusOr<size_t>> Purge(std::map<std::string, Version> logs, SegmentIndex highest) override {
     return Cluster().Purge(std::move(logs), highest);
   }
+  std::optional<Versioned> Cached(const std::string& log) override {
+    return &First() == &Cluster() ? Cluster().Cached(log) : std::nullopt;
+  }
   Task<StatusOr<Directory>> ReadDirectory() override { return Cluster().ReadDirectory(); }
   Task<StatusOr<std::shared_ptr<const Directory>>> ReadSharedDirectory() override {
     return Cluster().ReadSharedDirectory();

@@ -52,6 +52,8 @@ class ClusterMetastore : public Metastore {
   // One attempt, which is Outdated() unless AuditVersionOf() is `audit`.
   virtual Task<Status> ChangeAccessIf(AccessChange change, Act act,
                                       std::optional<uint64_t> audit) = 0;
+  // The newest value that this process knows to be in force, or to have been, without asking.
+  virtual std::optional<Versioned> Cached(const std::string& /*log*/) { return std::nullopt; }
   // The directory as it is now.
   virtual Task<StatusOr<Directory>> ReadDirectory() = 0;
   // The same without a copy, for whoever asks often.

@@ -90,6 +90,15 @@ Task<StatusOr<Versioned>> PaxosMetastore::ReadKnown(std::string log) {
   co_return result;
 }
 
+std::optional<Versioned> PaxosMetastore::Cached(const std::string& log) {
+  // A read that finds no majority may still have been told a newer value.
+  for (auto [read, end] = reads_.equal_range(log); read != end; ++read)
+    Learn(log, read->second->core().known());
+  const auto known = known_.find(log);
+  if (known == known_.end() || known->second.value.user == kPurgedValue) return std::nullopt;
+  return Versioned{known->second.version, known->second.value.user, /*may_be_old=*/true};
+}
+
 // The newest value; kNotFound if nothing was ever written.
 Task<StatusOr<Chosen>> PaxosMetastore::ReadLog(std::string log, Instant deadline) {
   // First where it was seen last, for half of the time; then where the directory says it is.
@@ -256,9 +265,6 @@ Task<StatusOr<Version>> PaxosMetastore::AwaitChange(std::string log, Version kno
   for (env::Retry retry(env_);;) {
     Status fine = CheckCall(log == kDirectoryLog ? "names" : log);
     VLOG_CO_RETURN_IF_ERROR(fine);
-    // A read that finds no majority may still have been told a newer value.
-    for (auto [read, end] = reads_.equal_range(log); read != end; ++read)
-      Learn(log, read->second->core().known());
     auto cached = known_.find(log);
     if (cached != known_.end() && cached->second.version > known) co_return cached->second.version;
     StatusOr<Chosen> now = co_await Locate(log, std::min(deadline, Patience()));

@@ -50,6 +50,7 @@ class PaxosMetastore final : public ClusterMetastore {
 
   Task<StatusOr<Versioned>> Read(std::string log) override;
   Task<StatusOr<Versioned>> ReadKnown(std::string log) override;
+  std::optional<Versioned> Cached(const std::string& log) override;
   // Of nodes in service. Who does not answer is known by what the others heard of its disk last.
   Task<Status> CheckProtocol(Protocol protocol) override;
   Task<StatusOr<Version>> Write(std::string log, std::string value, Version expected) override;
