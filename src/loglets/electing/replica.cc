@@ -158,7 +158,7 @@ void HostedReplica::Serve(Verb verb, ReplicaRequest request, Replica from, rpc::
 
 Token HostedReplica::Expect(rpc::Responder respond, bool wants_proposal) {
   Token token = next_token_++;
-  Asked& asked = asked_[token];
+  Asked& asked = asked_.Add(token);
   asked.respond = std::move(respond);
   asked.wants_proposal = wants_proposal;
   if (wants_proposal) ++writes_;
@@ -191,7 +191,7 @@ void HostedReplica::Append(ReplicaRequest request, rpc::Responder respond) {
     for (Token earlier : appending_.Ask(first, token, Clock())) {
       Answer({earlier, absl::UnknownError("superseded by a retry of the same append")});
     }
-    Asked& asked = asked_[token];
+    Asked& asked = asked_.Add(token);
     ++writes_;
     asked.append = call;
     asked.batch = i;
@@ -233,7 +233,7 @@ void HostedReplica::Campaign(const ReplicaRequest& request, rpc::Responder respo
 
 void HostedReplica::Peer(ReplicaRequest request, Replica from, rpc::Responder respond) {
   ReplyTo to = next_reply_++;
-  peers_waiting_.emplace(to, std::move(respond));
+  peers_waiting_.Add(to, std::move(respond));
   got_entries_ = !request.peer.bodies.empty();
   core_->OnRequest(from, std::move(request.peer), to, Clock());
   SettleSoon();
@@ -315,9 +315,9 @@ void HostedReplica::AnswerAll(const std::function<void(rpc::Responder&)>& answer
   if (const auto feed = feed_.lock())
     feed->EndAll(absl::UnavailableError("the replica has stopped"));
   for (auto& [number, waiter] : std::exchange(waiters_, {})) answer(waiter.respond);
-  for (auto& [to, respond] : std::exchange(peers_waiting_, {})) answer(respond);
+  for (rpc::Responder& respond : peers_waiting_.TakeAll()) answer(respond);
   appending_.Clear();
-  for (auto& [token, asked] : std::exchange(asked_, {})) {
+  for (Asked& asked : asked_.TakeAll()) {
     if (asked.append == nullptr) {
       answer(asked.respond);
     } else if (asked.append->open > 0) {

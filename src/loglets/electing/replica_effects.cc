@@ -277,9 +277,9 @@ void HostedReplica::Persisted(Ticket ticket, const Status& status) {
 
 void HostedReplica::Answer(const electing::Answer& answer) {
   early_seals_.erase(answer.token);
-  auto it = asked_.find(answer.token);
-  if (it == asked_.end()) return;
-  Asked asked = on_nodes::TakeRequest(&asked_, it);
+  std::optional<Asked> taken = asked_.Take(answer.token);
+  if (!taken) return;
+  Asked& asked = *taken;
   if (asked.append != nullptr || asked.wants_proposal) {
     --writes_;
     refused_ = absl::IsResourceExhausted(answer.result.status());

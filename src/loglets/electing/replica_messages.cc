@@ -82,9 +82,8 @@ void HostedReplica::Sent(CallId call, NodeId node, uint64_t prompts, StatusOr<rp
 }
 
 void HostedReplica::Reply(ReplicaCore::Reply reply) {
-  auto it = peers_waiting_.find(reply.to);
-  if (it == peers_waiting_.end()) return;
-  rpc::Responder respond = on_nodes::TakeRequest(&peers_waiting_, it);
+  std::optional<rpc::Responder> respond = peers_waiting_.Take(reply.to);
+  if (!respond) return;
   if (env::Inspector* inspector = context_->env.inspector();
       inspector != nullptr && reply.promise) {
     const storage::Stream* stream = context_->journal.streams().Find(stream_);
@@ -97,7 +96,7 @@ void HostedReplica::Reply(ReplicaCore::Reply reply) {
   // Over a long distance, a prompt would cost the reader a round trip.
   out.unwatched = feed_.expired() && waiters_.empty() && DistanceOf(trip_) == Duration(0);
   said_unwatched_ = said_unwatched_ || out.unwatched;
-  respond(Encode(out));
+  (*respond)(Encode(out));
 }
 
 }  // namespace vlog::loglets::electing

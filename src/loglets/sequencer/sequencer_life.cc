@@ -97,7 +97,7 @@ void SequencerLife::End() {
     link.channel.reset();  // whose calls keep this object alive
   }
   TakeHeld();
-  appends_.clear();  // each responder says "unknown"
+  appends_.TakeAll();  // each responder says "unknown"
   appending_.Clear();
   hand_overs_.clear();
 }
@@ -108,7 +108,7 @@ void SequencerLife::Append(std::vector<Batch> batches, rpc::Responder respond) {
   Start();
   Instant now = Now();
   AppendToken first_token = std::exchange(next_token_, next_token_ + batches.size());
-  Waiting& waiting = appends_[first_token];
+  Waiting& waiting = appends_.Add(first_token);
   waiting.respond = std::move(respond);
   waiting.late = core_.state() == SequencerCore::State::kStopped;
   waiting.open = batches.size();
@@ -281,10 +281,10 @@ void SequencerLife::Rest() {
 }
 
 void SequencerLife::Answer(SequencerCore::Appended appended) {
-  auto it = appends_.upper_bound(appended.token);
-  if (it == appends_.begin()) return;
-  Waiting& waiting = (--it)->second;
-  size_t batch = appended.token - it->first;
+  auto* slot = appends_.AtOrBelow(appended.token);
+  if (slot == nullptr) return;
+  Waiting& waiting = *slot->request;
+  const size_t batch = appended.token - slot->number;
   if (batch >= waiting.answered.size() || waiting.answered[batch]) return;
   waiting.answered[batch] = true;
   appending_.Close(waiting.firsts[batch], appended.token);
@@ -293,7 +293,7 @@ void SequencerLife::Answer(SequencerCore::Appended appended) {
   }
   waiting.answer.results[batch] = std::move(appended.result);
   if (--waiting.open > 0) return;
-  Waiting done = on_nodes::TakeRequest(&appends_, it);
+  Waiting done = *appends_.Take(slot->number);
   done.answer.committed = core_.committed();
   done.respond(Encode(done.answer));
 }

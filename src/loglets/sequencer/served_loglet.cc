@@ -79,7 +79,7 @@ void ServedLoglet::Create(storage::EntryClass entry_class) {
 
 ReplyTo ServedLoglet::Expect(rpc::Responder respond, bool send_held) {
   ReplyTo to = next_reply_++;
-  Asked& asked = asked_[to];
+  Asked& asked = asked_.Add(to);
   asked.respond = std::move(respond);
   asked.send_held = send_held;
   return to;
@@ -97,7 +97,7 @@ void ServedLoglet::Store(StoreRequest request, rpc::Responder respond) {
 }
 
 void ServedLoglet::StoreOwn(StoreRequest request, TellWord tell) {
-  asked_[next_reply_].tell = std::move(tell);
+  asked_.Add(next_reply_).tell = std::move(tell);
   TakeStore(std::move(request), next_reply_++);
 }
 
@@ -141,33 +141,31 @@ void ServedLoglet::Tail(TimedTailRequest request, rpc::Responder respond) {
   if (context_->closing) request.tail.wait = WaitFor::kNothing;
   core_.Step(request.tail, to);
   Flush();
-  auto waiting = asked_.find(to);
-  if (waiting == asked_.end()) return;
+  Asked* waiting = asked_.Find(to);
+  if (waiting == nullptr) return;
   auto expire = [weak = weak_from_this(), to] {
     if (std::shared_ptr<ServedLoglet> self = weak.lock()) self->Expire(to);
   };
   async::Scheduler& scheduler = context_->env.scheduler();
-  waiting->second.timer = scheduler.StartTimer(scheduler.Now() + request.wait, std::move(expire));
+  waiting->timer = scheduler.StartTimer(scheduler.Now() + request.wait, std::move(expire));
 }
 
 void ServedLoglet::Expire(ReplyTo to) {
-  auto it = asked_.find(to);
-  if (it == asked_.end()) return;
+  std::optional<Asked> asked = asked_.Take(to);
+  if (!asked) return;
   core_.Forget(to);
-  rpc::Responder respond = on_nodes::TakeRequest(&asked_, it).respond;
-  respond(Encode(Now(core_.Word())));
+  asked->respond(Encode(Now(core_.Word())));
   if (forgettable() && context_->forget) context_->forget(id_);
 }
 
 void ServedLoglet::Release() {
   std::vector<ReplyTo> waiting;
-  for (const auto& [to, asked] : asked_) {
-    if (asked.timer != 0) waiting.push_back(to);
+  for (const auto& [to, asked] : asked_.slots()) {
+    if (!asked || asked->timer == 0) continue;
+    context_->env.scheduler().CancelTimer(asked->timer);
+    waiting.push_back(to);
   }
-  for (ReplyTo to : waiting) {
-    context_->env.scheduler().CancelTimer(asked_.at(to).timer);
-    Expire(to);
-  }
+  for (const ReplyTo to : waiting) Expire(to);
 }
 
 void ServedLoglet::MarkGone(ServerCode code) {
@@ -240,9 +238,9 @@ ServerAnswer ServedLoglet::Now(ServerWord word) const {
 }
 
 void ServedLoglet::Answer(const LogServerCore::Reply& reply) {
-  auto it = asked_.find(reply.to);
-  if (it == asked_.end()) return;
-  Asked asked = on_nodes::TakeRequest(&asked_, it);
+  std::optional<Asked> taken = asked_.Take(reply.to);
+  if (!taken) return;
+  Asked& asked = *taken;
   if (asked.timer != 0) context_->env.scheduler().CancelTimer(asked.timer);
   const ServerWord& word = reply.word;
   if (env::Inspector* inspector = context_->env.inspector();
