@@ -30,8 +30,8 @@ class Refused(Failed):
     """An error reply of a server: certainly not done."""
 
 
-def run(*command: str) -> str:
-    """Standard output of a program that ends well."""
+def run(*command: str, notes: bool = False) -> str:
+    """Standard output of a program that ends well. With `notes`, its standard error follows."""
     try:
         done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False,
                               env=environment())
@@ -40,7 +40,7 @@ def run(*command: str) -> str:
     if done.returncode != 0:
         raise Failed(f"'{' '.join(command)}' ended with {done.returncode}:\n"
                      f"{done.stderr}{done.stdout}")
-    return done.stdout
+    return done.stdout + (done.stderr if notes else "")
 
 
 def _prepare() -> None:

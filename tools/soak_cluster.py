@@ -65,10 +65,11 @@ class Cluster:
     def data(self, number: int) -> str:
         return self.servers.path(f"{self.name}{number}")
 
-    def vlog(self, *arguments: str, at: str = "") -> str:
+    def vlog(self, *arguments: str, at: str = "", notes: bool = False) -> str:
         """Repeats the command until it succeeds."""
         command = [self.program("vlog"), "--cluster", at or self.place, "--certs", self.certificates]
-        return eventually("vlog " + " ".join(arguments), lambda: run(*command, *arguments), self.refusals)
+        return eventually("vlog " + " ".join(arguments), lambda: run(*command, *arguments, notes=notes),
+                          self.refusals)
 
     def _configure(self, number: int) -> list[str]:
         text = (f'[node]\nid = {number}\ndata_dir = "{self.data(number)}"\n'
