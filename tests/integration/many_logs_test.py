@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What small calls cost on real processes: many_logs_test.py BUILD_DIR [TEST...]"""
 
+import itertools
 import os
 import pathlib
 import shutil
@@ -8,12 +9,16 @@ import shutil
 import fixture
 from embedding_rig import vl
 
-TRIES = 3
+# The nodes send over 1,000 requests of their own after the last log was created. That work ends,
+# but work that a call does for the other logs shows in every try.
+TRIES = 50
 # The nodes also ask each other. Work for each of 1,000 logs would take at least 1,000 requests.
 ALLOWANCE = 200
 
 
 class SmallCalls(fixture.Cluster):
+    numbers = itertools.count()
+
     def library_calls(self, store):
         """The Python package passes each of them to the C++ call of the same name."""
         log = store.log("orders")
@@ -46,16 +51,19 @@ class SmallCalls(fixture.Cluster):
     def requests(self):
         return sum(int(node.metric("vlog_rpc_requests_total")) for node in self.nodes)
 
-    def count(self, calls, size):
-        """The lowest of several counts for each call."""
-        counts = {}
-        for number, (what, call) in enumerate(calls.items()):
-            for attempt in range(TRIES):
-                before = self.requests()
-                call(f"new-{size}-{number}-{attempt}")
-                used = self.requests() - before
-                counts[what] = min(used, counts.get(what, used))
-        return counts
+    def count(self, call, tries, enough=0):
+        """The lowest count of several tries, or the first that is low enough."""
+        counts = []
+        while len(counts) < tries and (not counts or counts[-1] > enough):
+            before = self.requests()
+            call(f"new-{next(self.numbers)}")
+            counts.append(self.requests() - before)
+        return min(counts)
+
+    def create_others(self, store, first, end):
+        for begin in range(first, end, 110):
+            for pending in [store.log_async(f"other-{i}") for i in range(begin, min(end, begin + 110))]:
+                pending.result()
 
     def test_a_call_on_one_log_makes_no_request_for_the_others(self):
         self.start(3)
@@ -66,13 +74,10 @@ class SmallCalls(fixture.Cluster):
         with store.lease("held"):
             pass
         calls = self.library_calls(store) | self.commands()
-        counts = []
-        for first, end in ((0, 10), (10, 1000)):
-            for begin in range(first, end, 110):
-                for pending in [store.log_async(f"other-{i}") for i in range(begin, min(end, begin + 110))]:
-                    pending.result()
-            counts.append(self.count(calls, end))
-        few, many = counts
+        self.create_others(store, 0, 10)
+        few = {what: self.count(call, 3) for what, call in calls.items()}
+        self.create_others(store, 10, 1000)
+        many = {what: self.count(call, TRIES, few[what] + ALLOWANCE) for what, call in calls.items()}
         self.assertEqual({what: (few[what], many[what]) for what in calls if many[what] > few[what] + ALLOWANCE}, {})
 
     def test_only_commands_that_need_the_drivers_load_them(self):
