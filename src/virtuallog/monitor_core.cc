@@ -226,11 +226,14 @@ Duration PatienceToRepair(const Chain& chain, Duration patience, WallTime now,
 }
 
 void RememberTrimmed(const Chain& before, const Chain& after, std::vector<Segment>* trimmed) {
-  constexpr size_t kMostKept = 2 * (kPatienceDoublings + 1);
+  const auto cause = [](const Segment& each) {
+    return std::tuple(each.made.fail_overs > 0, each.made.reason.starts_with(kRepairReason),
+                      each.made.reason.starts_with(kGrowthReason));
+  };
   for (const Segment& each : before.segments()) {
     if (each.index >= after.segments().front().index) break;
-    if (each.made.fail_overs == 0 && !each.made.reason.starts_with(kRepairReason)) continue;
-    if (trimmed->size() == kMostKept) trimmed->erase(trimmed->begin());
+    if (std::ranges::count(*trimmed, cause(each), cause) > kPatienceDoublings)
+      trimmed->erase(std::ranges::find(*trimmed, cause(each), cause));
     trimmed->push_back(each);
   }
 }

@@ -273,6 +273,10 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
   auto impaired = [this](NodeId node) { return !health_.ImpairmentOf(node).empty(); };
   if (verdict.step && needs.min_in_sync > 0 && std::ranges::any_of(verdict.step->nodes, impaired))
     futile = true;
+  // Only members grow an in-sync set, because a restarted node forgets the trimmed failovers.
+  if (verdict.step && needs.min_in_sync > 0 && verdict.step->cause == Fault::kTooFew &&
+      std::ranges::count(needs.some_of, options_.self, &loglets::NodeLife::node) == 0)
+    futile = true;
   if (!verdict.step || futile) {
     minded->due.reset();
   } else {

@@ -66,6 +66,18 @@ TEST_CASE("Slow quorum: an owner keeps its ledger although a replica reaches no 
          GENERATE(1, 2, 3, 4, 5));
 }
 
+TEST_CASE("Slow quorum: an in-sync set replaces a full member with a distant node") {
+  const std::string delay = GENERATE("40ms", "190ms");
+  Passes("isr", "write 1 writer, 100 B, 5/s\n10s disk 1 full\n10s slow 2 by " + delay +
+                    "\n150s end\nexpect segments <= 6");
+}
+
+TEST_CASE("Slow quorum: a node that keeps restarting waits longer to rejoin a trimmed set") {
+  const RunReport report =
+      Passes("isr", "write 1 writer, 100 B, 2/s\nevery 45s kill 2 for 2s\nevery 1s trim\n600s end");
+  CHECK(report.SwapsUnderLoad() <= 10);
+}
+
 TEST_CASE("Slow quorum: a writer does not claim a ledger") {
   Passes("ledger",
          "write 1 writer, 100 B, 5/s\n0s disk 2 slow by 300ms\n0s disk 3 slow by 300ms\n"

@@ -159,6 +159,29 @@ TEST_CASE("Monitor: a trim does not shorten the waits before a growth and a repa
   CHECK(patience(chain, Duration(1), WallTime{100'000'000}, trimmed) == Duration(1));
 }
 
+TEST_CASE("Monitor: the waits are the same with and without trims, whatever the swaps were for") {
+  Chain whole = ChainOf(0, 1000);
+  Chain chain = whole;
+  std::vector<Segment> trimmed;
+  uint64_t round = 0;
+  // Repairs, failovers, growths and an operator's swap.
+  for (const char cause : "rrgggoggffffffffffffffffgggggggggrog") {
+    Proposal made = chain.last().made;
+    made.id = ProposalId(2 * ++round);
+    made.fail_overs = cause == 'f' ? 1 : 0;
+    made.reason = cause == 'r' ? kRepairReason : cause == 'g' ? kGrowthReason : "other";
+    whole = whole.Extend(whole.last().index, Lsn(round), made, WallTime{1000}).value();
+    const Chain longer = chain.Extend(chain.last().index, Lsn(round), made, WallTime{1000}).value();
+    chain = longer.Truncate(Lsn(round), ProposalId(2 * round + 1));
+    RememberTrimmed(longer, chain, &trimmed);
+    CAPTURE(round);
+    for (const auto patience : {PatienceToRepair, PatienceToGrow}) {
+      CHECK(patience(chain, Duration(1), WallTime{2000}, trimmed) ==
+            patience(whole, Duration(1), WallTime{2000}, {}));
+    }
+  }
+}
+
 TEST_CASE("Monitor: the pause grows on suspicion, and nobody waits for the dead") {
   CHECK(MillisToWait(ChainOf(0, 1000), Liveness::kSuspected, WallTime{1000}) == 0);
   CHECK(MillisToWait(ChainOf(1, 1000), Liveness::kSuspected, WallTime{1000}) == 50);

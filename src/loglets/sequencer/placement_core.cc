@@ -28,7 +28,10 @@ std::vector<NodeId> CandidatesOf(const Wanted& wanted, const std::vector<NodeId>
 
 bool IsEnough(const Wanted& wanted, const Census& census) {
   if (!wanted.previous || !WishedAnswer(wanted, census)) return false;
-  if (wanted.previous->min_in_sync > 0) return census.size() >= wanted.previous->min_in_sync;
+  // An in-sync set with a full member commits nothing, so a distant node is worth waiting for.
+  const auto has_room = [](const auto& each) { return !each.second.full; };
+  if (wanted.previous->min_in_sync > 0)
+    return std::ranges::count_if(census, has_room) >= int64_t{wanted.previous->min_in_sync};
   return census.size() >= std::max(wanted.write_quorum(), wanted.previous->write_quorum);
 }
 
