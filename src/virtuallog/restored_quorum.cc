@@ -20,7 +20,10 @@ size_t QuorumToRestore(size_t recorded, const loglets::Policy& policy) {
   // An in-sync set that names all of its replicas promises at least their majority.
   const bool all_in_sync = policy.kind == kIsrKind && policy.write_quorum >= policy.copies;
   if (policy.write_quorum > 0 && !all_in_sync) return policy.write_quorum;
-  return policy.copies / 2 + 1;
+  // Older files name no number of replicas up to the usual one, so the safe guess is that number.
+  const bool on_nodes =
+      policy.kind != "local" && policy.kind != "etcd" && policy.kind != "zookeeper";
+  return (policy.copies == 0 && on_nodes ? loglets::kUsualCopies : policy.copies) / 2 + 1;
 }
 
 void AwaitQuorum(size_t quorum, const loglets::Policy& policy, const loglets::Needs& needs,

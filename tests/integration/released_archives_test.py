@@ -57,8 +57,17 @@ class Archives(fixture.Cluster):
                          PYTHONPATH=str(fixture.ROOT / "python"), VLOG_LIBRARY=fixture.program("../lib/libvlog.so"))
 
     def check_backup_and_archive(self, old):
-        self.run_program(fixture.VLOGD, "--init", "--node-id", "1", "--node-data-dir", "restored", "--restore",
-                         old / "backup")
+        first = self.nodes[0]
+        for node in self.nodes:
+            node.stop()
+        shutil.rmtree(first.directory)
+        first.init("--restore", old / "backup", "--cluster-id", self.cluster)
+        first.start()
+        first.await_ready()
+        # These backups do not say that their logs had three replicas.
+        self.assertIn("write quorum of 2", self.vlog("append", "x", code=1))
+        self.vlog("reconfigure", "--replication", "1/1")
+        self.vlog("append", "x")
         self.assertEqual(self.read("--dir", old / "backup"), (old / "c.records").read_bytes())
         self.vlog("--dir", "new", "--log", "other", "append", "x")
         pathlib.Path(self.path("new", "stores.toml")).write_text(f'[stores.cold]\nurl = "file://{old}/cold"\n')
