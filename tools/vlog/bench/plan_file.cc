@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "sim/measure/comparison.h"
 #include "sim/scenario/check.h"
+#include "sim/scenario/line_reader.h"
 #include "sim/scenario/parse.h"
 #include "vlog/bench/plan.h"
 #include "vlog/bench/verdict.h"
