@@ -32,6 +32,8 @@ std::string InSeconds(Duration time) {
   return absl::StrFormat("%.1f s", std::chrono::duration<double>(time).count());
 }
 
+}  // namespace
+
 // A voter whose disk hangs answers no proposal, so it does not complete a majority.
 std::vector<NodeId> UnheardToReport(rpc::Peers& peers, const std::vector<NodeId>& members) {
   const auto answers = [&](NodeId node) {
@@ -43,8 +45,6 @@ std::vector<NodeId> UnheardToReport(rpc::Peers& peers, const std::vector<NodeId>
                        [&](NodeId node) { return isolated ? !answers(node) : !peers.Hears(node); });
   return unheard;
 }
-
-}  // namespace
 
 void LoadWatch::Look(Duration late, bool joined) {
   rpc::Detector& detector = peers_.health().detector();

@@ -16,6 +16,9 @@
 
 namespace vlog::server {
 
+// This node's rpc::NodeLoad::unheard.
+std::vector<NodeId> UnheardToReport(rpc::Peers& peers, const std::vector<NodeId>& members);
+
 // Thread rule: the Env's executor. Env, journal and peers outlive it.
 class LoadWatch {
  public:

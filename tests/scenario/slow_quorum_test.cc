@@ -3,6 +3,7 @@
 #include "loglets/electing/election_backoff.h"
 #include "rpc/peers.h"
 #include "scenario/loaded_world.h"
+#include "server/load_watch.h"
 #include "sim/runner/sim.h"
 
 namespace vlog::testing::slow_quorum_test {
@@ -75,7 +76,8 @@ TEST_CASE("Slow quorum: an in-sync set replaces a full member with a distant nod
 TEST_CASE("Slow quorum: a node that keeps restarting waits longer to rejoin a trimmed set") {
   const RunReport report =
       Passes("isr", "write 1 writer, 100 B, 2/s\nevery 45s kill 2 for 2s\nevery 1s trim\n600s end");
-  CHECK(report.SwapsUnderLoad() <= 10);
+  CHECK(report.figures.totals.failovers >= 2);
+  CHECK(report.figures.totals.failovers <= 6);  // for 13 restarts
 }
 
 TEST_CASE("Slow quorum: a writer does not claim a ledger") {
@@ -115,6 +117,51 @@ TEST_CASE("Slow quorum: the lasting seeds that found a fault", "[.][lasting-seed
       RunExperiment(scenario::ParseScenario(FindSimScenario(name)->text, name).value(), seed, {});
   INFO(report.rule << ": " << report.why);
   CHECK(report.ok());
+}
+
+// Node 1 of three, of which the other two send it these reports.
+struct Hearer {
+  Hearer(const rpc::NodeLoad& second, const rpc::NodeLoad& third) {
+    peers.SetVoters({NodeId(1), NodeId(2), NodeId(3)});
+    for (const auto& [node, disk] : replicas) {
+      peers.SetAddress(node, env::Address::Parse("127.0.0.1:7400").value());
+      if (node == NodeId(1)) continue;
+      const Instant now = env.scheduler().Now() + milliseconds(1);
+      const rpc::NodeLoad& load = node == NodeId(2) ? second : third;
+      peers.health().detector().Heard(node, now);
+      peers.health().detector().Reported(node, Incarnation(), 1, load, now);
+    }
+  }
+
+  env::SimWorld world{1};
+  env::SimDiskImage image{world};
+  env::SimEnv env{world, image, "node"};
+  rpc::Peers peers{env, {.node = NodeId(1)}, nullptr, {}};
+  std::vector<Replica> replicas{
+      {NodeId(1), DiskId()}, {NodeId(2), DiskId()}, {NodeId(3), DiskId()}};
+};
+
+TEST_CASE("Slow quorum: waits do not count a member that is cut off from the others") {
+  const bool cut_off = GENERATE(false, true);
+  rpc::NodeLoad third;
+  if (cut_off) third.unheard = {NodeId(1), NodeId(2)};
+  const Hearer one({.disk = seconds(2)}, third);
+  CHECK((one.peers.round_trip(one.replicas, 2).load() > seconds(1)) == cut_off);
+}
+
+TEST_CASE("Slow quorum: a slow replica is waited for, but a hung one is not") {
+  const bool hung = GENERATE(false, true);
+  const Hearer one({}, {.disk = seconds(9), .hung = seconds(hung ? 9 : 0)});
+  CHECK((one.peers.round_trip(one.replicas, 3).load() > seconds(1)) == !hung);
+}
+
+TEST_CASE("Slow quorum: a voter whose disk hangs completes no majority of a cut-off node") {
+  const bool hung = GENERATE(false, true);
+  Hearer one({}, {.disk = seconds(9), .hung = seconds(hung ? 9 : 0)});
+  const std::vector<NodeId> voters{NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)};
+  one.peers.SetVoters(voters);
+  CHECK(server::UnheardToReport(one.peers, voters) ==
+        std::vector(voters.begin() + (hung ? 2 : 3), voters.end()));
 }
 
 TEST_CASE("Slow quorum: a voter that is starting or abstains does not shorten a swap's waits") {
