@@ -12,6 +12,7 @@ namespace {
 struct Run {
   explicit Run(SequencerOptions options = {}, uint32_t write_quorum = 2)
       : core(ThreeServers(write_quorum), options) {}
+  explicit Run(Params params) : core(std::move(params), SequencerOptions()) {}
 
   void Take() {
     SequencerCore::Output output = core.TakeOutput();
@@ -436,6 +437,25 @@ TEST_CASE("Sequencer: full disks are no reason to end, it goes on when one has r
     run.Tick(250);
     REQUIRE(run.core.state() == SequencerCore::State::kRunning);
     REQUIRE(run.open(token));
+  }
+  run.Answer(2, 0);
+  run.Answer(2, 1);
+  CHECK(run.offset(token) == Offset(0));
+}
+
+TEST_CASE("Sequencer: an in-sync set that began on full disks waits for room") {
+  Params params = ThreeServers(3);
+  params.min_in_sync = 3;
+  Run run(params);
+  run.ConnectAll();
+  const AppendToken token = run.Append(0);
+  run.Answer(0, 1);
+  run.Answer(1, 1);
+  for (int round = 0; round < 40; ++round) {
+    if (round > 0) run.Answer(2, 0);  // the hello
+    run.Answer(2, 0, ServerCode::kFull);
+    run.Tick(250);
+    REQUIRE(run.core.state() == SequencerCore::State::kRunning);
   }
   run.Answer(2, 0);
   run.Answer(2, 1);
