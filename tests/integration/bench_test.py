@@ -175,9 +175,10 @@ class Bench(fixture.Cluster):
         cluster = ["--cluster", self.addresses()]
         _, err = self.run_vlog(*cluster, "bench", "--at", "1s kill leader", code=2)
         self.assertIn("only into nodes that the benchmark starts", err)
-        out, _ = self.run_vlog(*cluster, "bench", "--outstanding", "16", "--time", "1s",
-                               "--at", "0.5s swap to raft", "--json", "-")
+        out, err = self.run_vlog(*cluster, "bench", "--outstanding", "16", "--time", "1s",
+                                 "--at", "0.5s swap to raft", "--json", "-")
         run = json.loads(out)
+        self.assertIn(f"{run['verdict']['acked']:,} records acknowledged", err)
         self.assertEqual(run["setup"]["loop"], "closed")
         self.assertGreater(run["verdict"]["acked"], 0)
         self.assertEqual(run["verdict"]["acked"], run["verdict"]["read"])

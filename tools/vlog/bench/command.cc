@@ -92,7 +92,7 @@ class Sweep {
     const bool files = !first_.json.empty() || !first_.report.empty();
     const std::string json = files ? ResultJson(outcome.result) : "";
     if (first_.json == "-") shell_.out().Line(json);
-    Tell(first_.json == "-" ? ExpectationLines(outcome.result) : ResultText(outcome.result));
+    Tell(first_.json == "-" ? ShortResultText(outcome.result) : ResultText(outcome.result));
     return WriteRunFiles(first_, json, outcome.messages);
   }
 

@@ -273,8 +273,6 @@ std::string LoadLines(const Result& result) {
   return out;
 }
 
-}  // namespace
-
 std::string ExpectationLines(const Result& result) {
   std::string out;
   if (result.setup.planned) absl::StrAppend(&out, "mode ", result.setup.ModeName(), "\n");
@@ -297,6 +295,8 @@ std::string ExpectationLines(const Result& result) {
   }
   return out;
 }
+
+}  // namespace
 
 std::string ShortResultText(const Result& result) {
   std::string out = Warnings(result) + Verdict(result);

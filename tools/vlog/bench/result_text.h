@@ -10,9 +10,8 @@ namespace vlog::cli::bench {
 
 // Several lines. Where the generator was late, or the rate was not reached, that comes first.
 std::string ResultText(const Result& result);
-// Without its figures, for one of several runs.
+// Without its figures, for one of several runs, or beside JSON on standard output.
 std::string ShortResultText(const Result& result);
-std::string ExpectationLines(const Result& result);
 
 }  // namespace vlog::cli::bench
 
