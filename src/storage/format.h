@@ -48,6 +48,8 @@ struct Entry {
   std::string meta;
   Bytes payload;
   uint32_t payload_crc = 0;  // Crc32c(payload)
+  // Not stored. A full disk that refuses earlier data of the stream refuses this entry too.
+  bool counts_data = false;
 };
 
 struct GroupHeader {

@@ -141,7 +141,7 @@ class Journal {
   Task<Status> SettleTail(RecoveryPlan plan);
   Task<Status> WriteMeta(std::optional<JournalPosition> clean_end);
 
-  // Writing; in journal.cc.
+  // Writing; in journal.cc and journal_refusal.cc.
   Task<void> WriteLoop();
   Task<void> WriteNextGroup(bool mark_only);
   Task<Status> PrepareToWrite(uint64_t bytes, EntryClass entry_class, bool state = false);

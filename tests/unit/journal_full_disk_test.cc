@@ -104,6 +104,33 @@ TEST_CASE("Journal: a stream that a full disk refuses to make takes nothing alon
   CHECK(absl::IsResourceExhausted(trimmed));
 }
 
+TEST_CASE("Journal: an entry that counts refused data of its stream is refused with it") {
+  Node node(3);
+  REQUIRE(node.Start().ok());
+  const StreamId stream = node.StreamFor("s");
+  const StreamId other = node.StreamFor("other");
+  const uint64_t next = FillUp(node, stream, 80'000);
+  std::vector<std::string> refused;
+  auto note = [&refused](const std::string& name) {
+    return [&refused, name](const Status& status) {
+      if (!status.ok()) refused.push_back(name);
+    };
+  };
+  auto count = [&](StreamId of, const std::string& name) {
+    Entry entry;
+    entry.stream = of;
+    entry.type = kTrimType;
+    entry.counts_data = true;
+    node.journal->Append(std::move(entry), EntryClass::kRelief, note(name));
+  };
+  count(stream, "before");
+  node.Append(stream, next, 1, note("data"));
+  count(other, "beside");
+  count(stream, "after");
+  REQUIRE(node.TrimNow(stream, 0).ok());
+  CHECK(refused == std::vector<std::string>{"data", "after"});
+}
+
 TEST_CASE("Journal: it notices by itself that a full disk has room again") {
   Node node(4);
   REQUIRE(node.Start().ok());

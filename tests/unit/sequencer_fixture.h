@@ -91,11 +91,16 @@ struct TestServer {
   void FillDisk() {
     std::deque<LogServerCore::Persist> all = std::move(unsynced);
     unsynced.clear();
+    std::vector<Ticket> refused;
     for (auto& persist : all) {
-      if (persist.control) unsynced.push_back(persist);
+      if (!persist.control || (persist.entry.counts_data && !refused.empty())) {
+        refused.push_back(persist.ticket);
+      } else {
+        unsynced.push_back(persist);
+      }
     }
-    for (auto& persist : all) {
-      if (!persist.control) core.Refused(persist.ticket);
+    for (const Ticket ticket : refused) {
+      core.Refused(ticket);
       Flush();
     }
   }

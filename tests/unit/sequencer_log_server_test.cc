@@ -381,7 +381,7 @@ TEST_CASE("Log server: a full disk refuses all that waits and takes it up again 
   CHECK(server.durable() == Offset(2));
 }
 
-TEST_CASE("Log server: a seal beside refused stores settles on what is there") {
+TEST_CASE("Log server: no durable seal counts a store that a full disk has refused") {
   TestServer server;
   server.Store(0, {Placed(0)});
   server.Sync();
@@ -389,14 +389,22 @@ TEST_CASE("Log server: a seal beside refused stores settles on what is there") {
   ReplyTo seal = server.Seal("p");
   server.FillDisk();
   CHECK(server.code(store) == ServerCode::kFull);
-  server.SyncOne();
   CHECK_FALSE(server.answered(seal));
-  server.Sync();
+  CHECK(server.code(server.Store(0, {Placed(1)})) == ServerCode::kSealed);
+  server.SyncOne();
   CHECK(server.answer(seal).sealed);
   CHECK(server.answer(seal).exact());
   CHECK(server.answer(seal).durable_tail == Offset(1));
   CHECK(server.answer(seal).proposal == "p");
   CHECK(server.Replayed().possible_tail() == Offset(1));
+
+  // 0.1.9 kept such a seal, and corrected it with a further entry.
+  LogServerState released;
+  released.Apply(LogServerState::SealEntry(Offset(2), "p"));
+  storage::Entry settle;
+  settle.type = kSettleEntry;
+  released.Apply(settle);
+  CHECK(released.possible_tail() == Offset());
 }
 
 TEST_CASE("Log server: race 22, damage seals, keeps the place and never lowers a tail") {
@@ -531,7 +539,7 @@ TEST_CASE("Formats: a journal of an older version is refused with its format and
   storage::Entry cut = entry;
   cut.meta.resize(5);
   CHECK(absl::IsDataLoss(apply(cut)));
-  storage::Entry newer = LogServerState::SettleEntry(Offset(1));
+  storage::Entry newer = LogServerState::SealEntry(Offset(1), "");
   newer.stream = storage::StreamId(1);
   CHECK(apply(newer).ok());
   newer.type = 99;

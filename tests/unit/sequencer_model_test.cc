@@ -76,8 +76,7 @@ void ModelWorld::FlushServer(size_t number, bool relief) {
   for (LogServerCore::Persist& persist : output.persist) {
     counts_.skips += persist.entry.type == kSkipEntry;
     counts_.repairs += persist.entry.type == kRepairEntry;
-    bool settles = persist.entry.type == kSettleEntry;
-    server.unsynced.push_back({std::move(persist), relief || settles});
+    server.unsynced.push_back({std::move(persist), relief});
   }
   for (const LogServerCore::Reply& reply : output.send) {
     auto it = server.replies.find(reply.to);
@@ -128,6 +127,12 @@ void ModelWorld::RestartServer(size_t number) {
     }
     state.Apply(entry);
   }
+  // No disk is damaged here, so a seal counts only what its server holds or knows to be committed.
+  Offset committed = end_.value_or(Offset());
+  for (const Server& other : servers_)
+    committed = std::max(committed, other.core->durable().known_tail());
+  if (state.possible_tail() > std::max(state.durable_tail(), committed))
+    Violate("a restarted server does not know what it has acknowledged");
   server.core = std::make_unique<LogServerCore>(server.disk, state);
   server.up = true;
 }
@@ -138,15 +143,16 @@ void ModelWorld::FillDisk(size_t number, bool control) {
   if (!server.up) return;
   if (control) FillDisk(number, false);
   ++counts_.refusals;
-  std::vector<Ticket> refused;
+  std::vector<Unsynced> refused;
   std::erase_if(server.unsynced, [&](const Unsynced& each) {
     bool due = each.persist.control == control && !(control && each.relief);
-    if (due) refused.push_back(each.persist.ticket);
+    due = due || (!control && !refused.empty() && each.persist.entry.counts_data);
+    if (due) refused.push_back(each);
     return due;
   });
-  for (Ticket ticket : refused) {
-    server.core->Refused(ticket);
-    FlushServer(number);
+  for (const Unsynced& each : refused) {
+    server.core->Refused(each.persist.ticket);
+    FlushServer(number, each.relief);
   }
 }
 

@@ -238,23 +238,11 @@ void LogServerCore::Persisted(Ticket ticket) {
   in_flight_.pop_front();
   durable_.Apply(done.entry);
   journaled_ = std::max(journaled_, durable_.journal_end());
-  Ticket answered = ticket;
-  if (seal_ == ticket) {
-    seal_.reset();
-    if (std::exchange(settle_, false)) {
-      // The seal must not count what was refused: its answer waits until that is durable too.
-      answered = 0;
-      Ticket settled = Write(LogServerState::SettleEntry(durable_.journal_end()), true);
-      for (PendingEntry& pending : entries_) {
-        if (pending.ticket == ticket) pending.ticket = settled;
-      }
-      seal_ = settled;
-    }
-  }
+  if (seal_ == ticket) seal_.reset();
   for (const PendingEntry& pending : entries_) {
-    if (pending.ticket == answered) Send(pending.to, pending.code);
+    if (pending.ticket == ticket) Send(pending.to, pending.code);
   }
-  std::erase_if(entries_, [&](const PendingEntry& pending) { return pending.ticket == answered; });
+  std::erase_if(entries_, [&](const PendingEntry& pending) { return pending.ticket == ticket; });
   AnswerStores();
   AnswerWaiters();
 }
@@ -266,7 +254,6 @@ void LogServerCore::Refused(Ticket ticket) {
   VLOG_CHECK(it != in_flight_.end(), "only what is on its way is refused");
   InFlight refused = std::move(*it);
   in_flight_.erase(it);
-  Drop(refused);
   // A full disk refuses all data that waits; the tail falls back when the last of it is refused.
   refusing_ = false;
   journaled_ = durable_.journal_end();
@@ -274,15 +261,28 @@ void LogServerCore::Refused(Ticket ticket) {
     if (!left.control) refusing_ = true;
     if (left.entry.type == kSkipEntry) journaled_ = std::max(journaled_, Offset(left.entry.first));
   }
+  if (seal_ == ticket && std::exchange(seal_overcounts_, false)) {
+    SealAgain(refused);
+  } else {
+    Drop(refused);
+  }
   AnswerStores();
+}
+
+// The disk had room for this seal, but not for the stores that it counted.
+void LogServerCore::SealAgain(const InFlight& refused) {
+  seal_.reset();
+  EnsureSeal(std::string(refused.entry.payload.view()));
+  for (PendingEntry& pending : entries_) {
+    if (pending.ticket == refused.ticket) pending.ticket = seal_.value_or(0);
+  }
 }
 
 void LogServerCore::Drop(const InFlight& refused) {
   if (seal_ == refused.ticket) {
     seal_.reset();
-    settle_ = false;
   } else if (!refused.control && seal_ && refused.ticket < *seal_) {
-    settle_ = true;
+    seal_overcounts_ = true;
   }
   bool store = refused.entry.type == kStoreEntry || refused.entry.type == kBundleEntry;
   std::erase_if(stores_, [&](const PendingStore& pending) {

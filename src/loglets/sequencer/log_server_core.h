@@ -74,8 +74,9 @@ class LogServerCore {
   // --- What became of the entries ---
   // Durable. REQUIRES: of the entries that were not refused, this is the oldest.
   void Persisted(Ticket ticket);
-  // Certainly not done: the disk is full. Any entry on its way, in any order. (A journal that has
-  // stopped stops the node; the core is not told.)
+  // Certainly not done: the disk is full. Any entry on its way, in any order, but a seal after
+  // the stores that it counts, and always with them. (A journal that has stopped stops the node;
+  // the core is not told.)
   void Refused(Ticket ticket);
 
   // The journal lost entries and this loglet was not found: it may have existed, with up to `bound`
@@ -127,6 +128,7 @@ class LogServerCore {
   static bool WellFormed(const std::vector<PlacedBatch>& batches);
   Ticket Write(storage::Entry entry, bool control);
   void Drop(const InFlight& refused);
+  void SealAgain(const InFlight& refused);
   void SkipToKnown(Offset to);
   void EnsureSeal(const std::string& proposal);
   void AnswerStores();
@@ -144,7 +146,7 @@ class LogServerCore {
   Offset journaled_;                      // the end of what entries cover, those on their way too
   std::deque<InFlight> in_flight_;        // oldest first
   std::optional<Ticket> seal_;            // on its way
-  bool settle_ = false;                   // it counts stores that were refused
+  bool seal_overcounts_ = false;          // it counts stores that were refused
   std::optional<SequencerId> sequencer_;  // who may store
   bool refusing_ = false;                 // data was refused and some is still on its way
   bool backlogged_ = false;

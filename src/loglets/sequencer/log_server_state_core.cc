@@ -67,6 +67,7 @@ storage::Entry LogServerState::SkipEntry(Offset to, Offset known) {
 storage::Entry LogServerState::SealEntry(Offset tail, const std::string& proposal) {
   storage::Entry entry;
   entry.type = kSealEntry;
+  entry.counts_data = true;
   entry.first = tail.value();
   entry.payload = Bytes::CopyOf(proposal);
   entry.payload_crc = Crc32c(entry.payload.view());
@@ -78,13 +79,6 @@ storage::Entry LogServerState::TrimEntry(Offset to, Offset known) {
   entry.type = kTrimEntry;
   entry.first = to.value();
   PutFixed(&entry.meta, known.value());
-  return entry;
-}
-
-storage::Entry LogServerState::SettleEntry(Offset tail) {
-  storage::Entry entry;
-  entry.type = kSettleEntry;
-  entry.first = tail.value();
   return entry;
 }
 
@@ -143,7 +137,7 @@ void LogServerState::Apply(const storage::Entry& entry) {
       SkipTo(entry.first);
       break;
     case kSealEntry:
-      // What it counts and the journal does not have was lost, or refused by a full disk.
+      // What it counts and the journal does not have was lost, unless kSettleEntry follows.
       possible_ = std::max({possible_, first, tail_});
       if (!seal_recorded_) proposal_ = std::string(entry.payload.view());
       sealed_ = seal_recorded_ = true;

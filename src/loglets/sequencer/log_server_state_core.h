@@ -31,7 +31,7 @@ enum LogServerEntryType : uint16_t {
   kSealEntry = 3,    // `first`: the tail that the seal counts; payload: the proposal
   kRepairEntry = 4,  // a batch from a sealer
   kTrimEntry = 5,    // `first`: the trim point
-  kSettleEntry = 6,  // what the seal counted above the tail was refused: the tail is exact
+  kSettleEntry = 6,  // up to 0.1.9: what the seal counted above the tail was refused
   kBundleEntry = 7,  // several batches from the sequencer; the meta is that of the first
 };
 
@@ -46,7 +46,6 @@ class LogServerState final : public storage::StreamState {
   static storage::Entry SkipEntry(Offset to, Offset known);
   static storage::Entry SealEntry(Offset tail, const std::string& proposal);
   static storage::Entry TrimEntry(Offset to, Offset known);
-  static storage::Entry SettleEntry(Offset tail);
   // The batch of a store or repair entry that was read back. kDataLoss.
   static StatusOr<PlacedBatch> ToBatch(const storage::Entry& entry);
   // The same for any entry with batches: those that overlap [from, to). None if it is malformed.

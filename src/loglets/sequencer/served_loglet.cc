@@ -189,19 +189,17 @@ void ServedLoglet::Flush(storage::EntryClass small) {
 
 void ServedLoglet::Persist(LogServerCore::Persist persist, storage::EntryClass small) {
   storage::EntryClass entry_class = persist.control ? small : storage::EntryClass::kData;
-  // It ends a seal that the disk had room for.
-  if (persist.entry.type == kSettleEntry) entry_class = storage::EntryClass::kRelief;
   Create(small);
   persist.entry.stream = stream_;
   if (const auto feed = feed_.lock()) feed->Remember(persist.entry);
   bool trim = persist.entry.type == kTrimEntry;
-  auto written = [self = shared_from_this(), ticket = persist.ticket, trim](const Status& status) {
-    self->Persisted(ticket, trim, status);
-  };
+  auto written = [self = shared_from_this(), ticket = persist.ticket, trim,
+                  small](const Status& status) { self->Persisted(ticket, trim, small, status); };
   context_->journal.Append(std::move(persist.entry), entry_class, std::move(written));
 }
 
-void ServedLoglet::Persisted(Ticket ticket, bool trim, const Status& status) {
+void ServedLoglet::Persisted(Ticket ticket, bool trim, storage::EntryClass small,
+                             const Status& status) {
   if (status.ok()) {
     core_.Persisted(ticket);
     if (trim) context_->journal.ReclaimSoon();
@@ -211,7 +209,7 @@ void ServedLoglet::Persisted(Ticket ticket, bool trim, const Status& status) {
   } else {
     return;  // the journal has stopped, and with it this node
   }
-  Flush();
+  Flush(small);  // A seal that is written again keeps its class.
 }
 
 ServerAnswer ServedLoglet::Now(ServerWord word) const {

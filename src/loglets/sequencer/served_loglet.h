@@ -97,7 +97,7 @@ class ServedLoglet : public on_nodes::FeedSource,
   // `small`: what its entries are that are no data.
   void Flush(storage::EntryClass small = storage::EntryClass::kControl);
   void Persist(LogServerCore::Persist persist, storage::EntryClass small);
-  void Persisted(Ticket ticket, bool trim, const Status& status);
+  void Persisted(Ticket ticket, bool trim, storage::EntryClass small, const Status& status);
   void Answer(const LogServerCore::Reply& reply);
   void Expire(ReplyTo to);
   ServerAnswer Now(ServerWord word) const;
