@@ -170,6 +170,7 @@ class ModelWorld {
   Offset assigned_;            // the highest that a sequencer assigned
   Offset trim_;                // the highest that was asked for
   std::optional<Offset> end_;  // of the segment, in the chain
+  uint32_t least_copies_ = 0;  // of the seal that fixed the end
   bool dropped_ = false;
 };
 
