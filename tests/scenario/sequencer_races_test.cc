@@ -2,6 +2,7 @@
 // their disks, links are cut one way or both. The numbers are those of the catalogue of races.
 #include <catch2/catch.hpp>
 
+#include "base/crc32c.h"
 #include "loglets/sequencer/log_server_state_core.h"
 #include "loglets/sequencer/wire.h"
 #include "scenario/cluster_world.h"
@@ -87,6 +88,22 @@ struct Scene {
     rpc::Call call(loglets::sequencer::kSealMethod, message.header, rpc::Payload(), Instant::Max());
     auto sealed = w.Run(*two, two->peers.To(NodeId(node))->Run(std::move(call)));
     REQUIRE(sealed.ok());
+  }
+  // Fills a journal that cannot grow, until it refuses the smallest control entry.
+  void LeaveRoomOnlyForClients(uint64_t node) {
+    storage::Journal& journal = *w.node(node)->journal;
+    storage::Entry entry = LogServerState::TrimEntry(Offset(), Offset());
+    entry.stream = journal.streams().Find(loglets::sequencer::LogServerStreamKey(w.id))->id;
+    for (const size_t size : {4096, 0}) {
+      entry.payload = Bytes::CopyOf(std::string(size, 'x'));
+      entry.payload_crc = Crc32c(entry.payload.view());
+      Status written;
+      while (written.ok()) {
+        written = *RunTask<Status>(w.world, w.env(node),
+                                   journal.AppendControl(entry, storage::EntryClass::kControl));
+      }
+      REQUIRE(absl::IsResourceExhausted(written));
+    }
   }
   // Asks a node as a client does that was connected to it; again if it has restarted since.
   StatusOr<rpc::Reply> Ask(uint64_t node, rpc::Method method, const rpc::Message& message) {
@@ -335,6 +352,24 @@ TEST_CASE("Race 22: a server whose disk is full or whose sync fails holds nobody
     REQUIRE(sealed.ok());
     CHECK(sealed->tail == Offset(30));
     CHECK(s.ReadAll(30)->size() == 30);
+  }
+}
+
+TEST_CASE("Race 22: a client seals a full server, which counts none of the stores it refuses") {
+  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    CAPTURE(seed);
+    Scene s(seed);
+    s.Fill(3);
+    REQUIRE(s.w.Until([&] { return s.State(2).durable_tail() == Offset(3); }));
+    s.w.image(2).SetCapacity(0);
+    s.LeaveRoomOnlyForClients(2);
+    // The stores and the seal reach the journal together.
+    s.w.PauseNode(2, milliseconds(20));
+    s.Pipeline(3, 6);
+    s.w.RunFor(milliseconds(10));
+    s.SealServer(2);
+    CHECK(s.State(2).sealed());
+    CHECK(s.State(2).possible_tail() == s.State(2).durable_tail());
   }
 }
 
