@@ -197,6 +197,11 @@ TEST_CASE("Health: who is cut off from one node only hears of others that it liv
   REQUIRE(told.size() == 1);  // the suspect itself does not answer
   CHECK(told[0].witness == NodeId(2));
   CHECK(told[0].silent == std::vector<loglets::NodeLife>{former});
+  CHECK(told[0].unusable.empty());
+  // The witness still hears a node whose disk hangs, but does not vouch for it.
+  nodes[1]->peers->health().detector().Reported(suspect.node, suspect.incarnation, /*version=*/1000,
+                                                {.hung = seconds(3)}, world.now());
+  CHECK(ask().at(0).unusable == std::vector{suspect});
   fabric.Isolate({"host3"});
   pass(seconds(2));
   told = ask();
