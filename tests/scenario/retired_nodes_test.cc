@@ -508,7 +508,8 @@ TEST_CASE("Helping: a successor that was dropped meanwhile is not the end of the
   world.old.reach->prepared = absl::FailedPreconditionError("dropped");
   std::unique_ptr<Reader> reader = world.old.log->NewReader(Lsn(1));
   auto next = testing::StartTask(world.env, reader->Next());
-  world.Pass(milliseconds(100));
+  // The news of the other's successor comes before the refusal, or after it.
+  world.Pass(milliseconds(GENERATE(100, 500)));
   world.Append(world.fresh, "b");
   world.Pass(seconds(1));
   REQUIRE(next->has_value());

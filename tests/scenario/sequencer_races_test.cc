@@ -595,6 +595,18 @@ TEST_CASE("Race 53: a reader is not stranded at a server that is cut off from th
   }
 }
 
+TEST_CASE("Sequencer: a read succeeds although each connection has broken without a reset") {
+  Scene s(1);
+  s.w.fabric.SetCrashNews(env::CrashNews::kSilent);
+  s.Fill(1);
+  REQUIRE(s.CheckTail().ok());
+  s.w.RunFor(seconds(1));
+  for (uint64_t node = 1; node <= 3; ++node) s.w.CrashNode(node);
+  for (uint64_t node = 1; node <= 3; ++node) s.w.StartNode(node);
+  s.w.RunFor(milliseconds(100));
+  CHECK(s.w.Run(*s.two, s.other->Read(Offset(0), Offset(1), 1)).status() == absl::OkStatus());
+}
+
 TEST_CASE("Sequencer: lost, doubled and late messages make no answer wrong") {
   int acknowledged = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
