@@ -3,6 +3,7 @@
 //   2. The published commits alone describe every LSN exactly once.
 //   3. A store error is never shown as a gap.
 #include "scenario/archive_world.h"
+#include "scenario/full_size.h"
 
 namespace vlog::testing::archive_faults_test {
 namespace {
@@ -60,15 +61,16 @@ bool StrikeAtStep(uint64_t step, bool crash) {
   return requests >= step;
 }
 
-TEST_CASE("Archive: the keeper crashes after each request to the store") {
+TEST_CASE("Archive: the keeper crashes after each request to the store", "[sweep]") {
   uint64_t step = 1;
-  while (StrikeAtStep(step, /*crash=*/true)) ++step;
+  while (StrikeAtStep(step, /*crash=*/true)) step += AtFullSize() ? 1 : 3;
   CHECK(step > 60);
 }
 
-TEST_CASE("Archive: the keeper pauses after each request to the store, and goes on after another") {
+TEST_CASE("Archive: the keeper pauses after each request to the store, and goes on after another",
+          "[sweep]") {
   uint64_t step = 1;
-  while (StrikeAtStep(step, /*crash=*/false)) ++step;
+  while (StrikeAtStep(step, /*crash=*/false)) step += AtFullSize() ? 1 : 3;
   CHECK(step > 60);
 }
 

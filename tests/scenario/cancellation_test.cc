@@ -12,6 +12,7 @@
 #include "consume/lease_holder.h"
 #include "embedded/directory.h"
 #include "scenario/command_world.h"
+#include "scenario/full_size.h"
 #include "smr/replica.h"
 
 namespace vlog::testing::cancellation_test {
@@ -550,25 +551,35 @@ bool Play(const Row& row, bool on_cluster, bool outage, int steps) {
   return reached;
 }
 
+// A call in an outage soon repeats itself, as do the long operations on a cluster. The strides are
+// odd, because Play() treats odd and even steps differently.
+int Stride(int steps, bool outage) {
+  if (outage) return steps < 6 ? 1 : 1 + 2 * (steps / 2);
+  if (AtFullSize()) return steps < 100 ? 1 : 1 + 2 * (steps / 20);
+  return 1 + 2 * (steps / 8);
+}
+
 void PlayAll(const std::vector<Row>& rows) {
   for (const Row& row : rows) {
     for (const bool on_cluster : {true, false}) {
       if (!on_cluster && row.where != Where::kAnywhere) continue;
       for (const bool outage : {false, true}) {
         if (outage && (!on_cluster || row.kind == Kind::kIgnores)) continue;
-        // A call in an outage soon repeats itself, as do the long operations on a cluster.
-        for (int steps = 0; Play(row, on_cluster, outage, steps);)
-          steps += steps < (outage ? 6 : 100) ? 1 : 1 + 2 * (steps / (outage ? 2 : 20));
+        for (int steps = 0; Play(row, on_cluster, outage, steps);) steps += Stride(steps, outage);
       }
     }
   }
 }
 
-TEST_CASE("Cancellation: the calls of logs, appenders and readers") { PlayAll(LogRows()); }
-TEST_CASE("Cancellation: the calls of a cluster") { PlayAll(ClusterRows()); }
-TEST_CASE("Cancellation: the calls of a replica") { PlayAll(ReplicaRows()); }
-TEST_CASE("Cancellation: the calls of consumers and leases") { PlayAll(ConsumerRows()); }
-TEST_CASE("Cancellation: opening a store, and the calls of a process") { PlayAll(ProcessRows()); }
+TEST_CASE("Cancellation: the calls of logs, appenders and readers", "[sweep]") {
+  PlayAll(LogRows());
+}
+TEST_CASE("Cancellation: the calls of a cluster", "[sweep]") { PlayAll(ClusterRows()); }
+TEST_CASE("Cancellation: the calls of a replica", "[sweep]") { PlayAll(ReplicaRows()); }
+TEST_CASE("Cancellation: the calls of consumers and leases", "[sweep]") { PlayAll(ConsumerRows()); }
+TEST_CASE("Cancellation: opening a store, and the calls of a process", "[sweep]") {
+  PlayAll(ProcessRows());
+}
 
 TEST_CASE("Cancellation: callers that share the work of a cancelled call get their results") {
   const int steps = GENERATE(range(0, 12));

@@ -2,6 +2,7 @@
 #include <cstdlib>
 #include <list>
 
+#include "scenario/full_size.h"
 #include "scenario/loaded_world.h"
 #include "smr/replica.h"
 
@@ -224,7 +225,7 @@ TEST_CASE("Detector: candidates on full links do not preempt each other after th
           "[full-links]") {
   const uint64_t seed = GENERATE(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12);
   const bool always = std::set<uint64_t>{2, 3, 4, 6}.contains(seed);
-  if (!always && std::getenv("VLOG_FULL_SIZE") == nullptr) return;
+  if (!always && !AtFullSize()) return;
   CAPTURE(seed);
   Passes("paxos",
          "links 0.1 MB/s\nwrite 20 writers, 50000 B, 20 outstanding\n20s kill leader for 2s\n"

@@ -7,6 +7,7 @@
 #include "client/rebalance.h"
 #include "client/rehome.h"
 #include "client/swap.h"
+#include "scenario/full_size.h"
 #include "scenario/lifecycle.h"
 
 namespace vlog::testing::operator_pairs_test {
@@ -198,7 +199,7 @@ void CheckPair(const std::array<Command, 2>& pair, bool spare, uint64_t timings)
 }
 
 TEST_CASE("Operators: overlapping commands end as safe as in some order", "[pairs]") {
-  const bool all = std::getenv("VLOG_FULL_SIZE") != nullptr;
+  const bool all = AtFullSize();
   std::vector<Command> commands = Commands();
   if (!all) commands.resize(kAlwaysPaired);
   for (size_t i = 0; i < commands.size(); ++i) {

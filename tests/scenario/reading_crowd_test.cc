@@ -1,12 +1,10 @@
 // Many readers of one log, and one reader of many logs.
+#include "scenario/full_size.h"
 #include "scenario/reading_world.h"
 #include "virtuallog/read_window_core.h"
 
 namespace vlog::testing::reading {
 namespace {
-
-// The sizes of the guarantees take minutes.
-bool AtFullSize() { return std::getenv("VLOG_FULL_SIZE") != nullptr; }
 
 TEST_CASE("Reading in a crowd: all continue after a swap, a killed node and a full restart",
           "[crowd]") {
